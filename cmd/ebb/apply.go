@@ -44,7 +44,7 @@ type applyCmd struct {
 	dirFlags
 	DryRun bool          `help:"Print the plan and check every source's table and topic, without changing anything." xor:"mode"`
 	Prune  bool          `help:"Remove the sources and destinations that have no file, and apply moves to another event." xor:"prune"`
-	Watch  bool          `help:"Keep running, apply each change to the files, and retry those that fail. A missing file removes nothing." xor:"mode,prune"`
+	Watch  bool          `help:"For development: keep running, apply each change to the files, and retry those that fail." xor:"mode,prune"`
 	Wait   time.Duration `help:"Wait up to this long, such as 2m, until every destination has a consumer or Go handler that is ready. Exit 1 otherwise." xor:"mode"`
 	topicFlags
 	connectorFlags
@@ -63,7 +63,7 @@ destination's file is missing, none of their changes is applied, and the previou
 then exits nonzero, and "ebb status" reports the faulty file and the changes that wait for it until the next apply. A
 file that cannot be parsed holds back the changes of every source. A new source is registered in any case.
 
-A source or destination whose file is missing keeps running. That is no error unless a change waits for it. With --watch,
+A source or destination whose file is missing keeps running. That is no error unless a change waits for it, but
 "ebb status" reports it. Only --prune removes it. The exception is a rename: a destination file with renamed_from removes
 the former name without --prune, also with --watch.
 

@@ -28,7 +28,7 @@ type checkCmd struct {
 	Response  []string          `help:"Sample response: '[CALL] STATUS [BODY]', 'callback BODY', or '[CALL] @FILE' with the output of curl -i. CALL is request (the default), poll, lookup, undo, undo.poll or undo.lookup. BODY may be @FILE. 'abort' prints the abort of a pending call. Repeatable, in call order." sep:"none" placeholder:"SAMPLE"`
 
 	Deployment string   `help:"Also check that this environment has the secrets of all sources or destinations, including those in use at EBB_DSN." enum:",sources,destinations" default:"" placeholder:"KIND"`
-	Handlers   []string `help:"With --deployment=destinations, the destinations whose Go handlers are deployed." placeholder:"NAME"`
+	Handlers   []string `help:"With --deployment=destinations, the destinations whose Go handlers are deployed, or '*' for all." placeholder:"NAME"`
 }
 
 func (checkCmd) Help() string {
@@ -41,7 +41,7 @@ undo. See docs/reference/destination-tests.md.
 
 With --deployment=sources or --deployment=destinations, it also exits 1 if services with this environment could not
 serve one of them, or if "ebb apply" would refuse a destination's move to another event or its change between HTTP and
-Go. The Helm chart runs both before it changes any service.
+Go. The Helm chart and deploy/compose/deploy run both before they change any service.
 
 Examples:
 

@@ -45,7 +45,7 @@ type monitorCmd struct {
 	connFlags
 	serverFlags
 	retentionFlags
-	connectFlags
+	connectorFlags
 	slotFlag
 	cdcRoleFlag
 	auditFlag
@@ -60,7 +60,8 @@ Connect, for "ebb status" and the console. It audits each outbox for rows that a
 
 If the Kafka Connect URL is set, it restarts a connector task with backoff if it fails or stalls with unread WAL. After
 the third failure with the same error at the same position, restarts stop. It stops a connector whose stream has a gap
-that new events must not overtake.
+that new events must not overtake. It also retries a connector that "ebb apply" has failed to create or change. If you
+pass --set to that command, pass the same options to this one.
 
 After a failover of Ebb's database or a source's, it runs "ebb recover" and resumes the stream, unless the recovery
 needs a decision. It therefore needs that command's privileges.
@@ -93,11 +94,9 @@ func (c *monitorCmd) Run(e *env) error {
 		Conn: svc.Config, Keep: c.Keep, CDCRole: c.CDCRole, AuditInterval: c.AuditInterval,
 		Rules: connector.Rules{FrozenAfter: c.Frozen},
 	}
-	if c.Connect != "" {
-		cfg.Connect, err = c.client()
-		if err != nil {
-			return err
-		}
+	cfg.Connect, cfg.Connectors, err = c.resolve(c.Namespace, c.slot(c.connFlags))
+	if err != nil {
+		return err
 	}
 	recoveries := c.failoverConfig(w, svc.Config)
 	recoveries.Connect = cfg.Connect

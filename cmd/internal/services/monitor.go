@@ -9,6 +9,8 @@ import (
 	"github.com/ebbline/ebb/cmd/internal/cmderr"
 	"github.com/ebbline/ebb/debezium/connector"
 	"github.com/ebbline/ebb/debezium/monitor"
+	"github.com/ebbline/ebb/internal/ops/apply"
+	"github.com/ebbline/ebb/internal/ops/provision"
 	"github.com/ebbline/ebb/internal/ops/retention"
 	"github.com/ebbline/ebb/internal/ops/traces"
 	"github.com/ebbline/ebb/internal/process"
@@ -36,7 +38,9 @@ type MonitorConfig struct {
 
 	// Connect is the client for Kafka Connect. If it is nil, connectors are not watched.
 	Connect *connector.Client
-	Rules   connector.Rules
+	// Connectors configures the connectors that `ebb apply` has failed to apply, and that the monitor retries.
+	Connectors connector.Settings
+	Rules      connector.Rules
 	// CDCRole is the role that streams the outboxes in Ebb's database, or "" to leave it unchecked.
 	CDCRole string
 
@@ -69,6 +73,10 @@ func addConnectorWatchers(g *lifecycle.Group, ops *lifecycle.Ops, cfg MonitorCon
 		return monitor.WatchSources(ctx, monitor.SourcesConfig{
 			Env: cfg.Env, Client: cfg.Connect, Load: cfg.Store.Registry.Sources, Rules: cfg.Rules, Registerer: ops.Registry,
 		})
+	})
+	g.Add("failed connectors", func(ctx context.Context) error {
+		apply.RetryConnectors(ctx, provision.Config{Env: cfg.Env, Store: cfg.Store, Connect: cfg.Connect, Connectors: cfg.Connectors})
+		return nil
 	})
 }
 

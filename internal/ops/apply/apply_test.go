@@ -202,7 +202,7 @@ func TestRun_PrunesOnlyOnRequestAndOnlyWhenSure(t *testing.T) {
 	p.delete(p.cfg.Sources, "trip")
 	p.delete(p.cfg.Destinations, "seat")
 	require.Subset(t, p.apply(), []string{"source trip kept", "destination seat kept"})
-	require.Empty(t, p.problems())
+	require.Regexp(t, "^source trip has no file, .*\ndestination seat has no file, .*$", p.status())
 
 	p.cfg.Prune = true
 	files := p.cfg

@@ -26,11 +26,14 @@ type Deployment struct {
 	// Lookup resolves the references of destinations and outcome webhooks. A source's connection string is always read from
 	// this process's environment.
 	Lookup config.Lookup
-	// Handlers lists the destinations whose Go handlers run.
+	// Handlers lists the destinations whose Go handlers run. It may hold [AllHandlers].
 	Handlers []string
 	// CanEncrypt reports whether the services have an encryption key.
 	CanEncrypt bool
 }
+
+// AllHandlers stands for every destination in [Deployment.Handlers]. It is for a deployment that cannot list its handlers.
+const AllHandlers = "*"
 
 // These texts follow the error about a source or destination that has no file.
 const (
@@ -151,7 +154,9 @@ func (d Deployment) checkWithoutFile(ctx context.Context, v *sagastore.Version, 
 
 // checkDestination takes the names under which a Go handler may serve the destination.
 func (d Deployment) checkDestination(spec *config.Spec, handlerNames []string) error {
-	isDeployed := func(name string) bool { return slices.Contains(d.Handlers, name) }
+	isDeployed := func(name string) bool {
+		return slices.Contains(d.Handlers, name) || slices.Contains(d.Handlers, AllHandlers)
+	}
 	if spec.Handler && !slices.ContainsFunc(handlerNames, isDeployed) {
 		return fmt.Errorf("destination %s: no program serves its Go handler; "+
 			"with Helm, list it in handlers.NAME.destinations or in externalHandlers", spec.Name)

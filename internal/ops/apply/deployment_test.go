@@ -40,6 +40,11 @@ func TestDeployment_MustServeItsFiles(t *testing.T) {
 	require.NoError(t, p.checkDeployment("destination: boxing\nrenamed_from: packing"+handler))
 	require.ErrorContains(t, p.checkDeployment(callingFile("crm", "OTHER_URL")), "${env:OTHER_URL} is not set")
 	require.ErrorContains(t, p.checkDeployment("destination: labels"+handler), "no program serves")
+
+	labels, err := config.Parse("labels.yaml", []byte("destination: labels"+handler))
+	require.NoError(t, err)
+	withAllHandlers := apply.Deployment{Store: p.cfg.Store, Handlers: []string{apply.AllHandlers}}
+	require.NoError(t, withAllHandlers.CheckDestinations(t.Context(), []*config.Spec{labels}))
 }
 
 func TestDeployment_MustServeWhatStaysInUseWithoutAFile(t *testing.T) {

@@ -6,7 +6,9 @@
 // to the files or the registered state. The files always win, so applying old files rolls back.
 // Passes of all processes take turns.
 //
-// A file that fails is stored as a [Problem] until a later pass applies it or no longer finds it.
+// A file that fails is stored as a [Problem] until a later pass applies it or no longer finds it. Only a
+// Watcher retries a file. After a failed [Run], the deployment has stopped, so its files must not take
+// effect later. [RetryConnectors] completes the sources that it has registered.
 //
 // [Check] validates the same files offline.
 //
@@ -31,7 +33,7 @@
 // removes no source if their directory is empty. A removal waits for a fault like any other change.
 //
 // A Watcher never prunes, because it cannot tell a deleted file from an incomplete deployment.
-// The registered version keeps running, and a [Problem] says that its file is missing.
+// Without a prune, the registered version keeps running, and a [Problem] says that its file is missing.
 //
 // A file that declares renamed_from removes the former name in any pass, also in a Watcher's.
 package apply

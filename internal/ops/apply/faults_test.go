@@ -9,6 +9,7 @@ import (
 
 	"github.com/ebbline/ebb/internal/ops/apply"
 	"github.com/ebbline/ebb/internal/ops/health"
+	"github.com/ebbline/ebb/internal/ops/provision"
 	"github.com/ebbline/ebb/internal/parse/yamlfile"
 	"github.com/ebbline/ebb/test/testkit"
 	"github.com/ebbline/ebb/test/testkit/flowtest"
@@ -101,6 +102,20 @@ func TestRun_NamesTheFaultAndThenWhatWaitsForIt(t *testing.T) {
 	require.Empty(t, p.status())
 }
 
+func TestRun_MissingSourceIsReportedUntilItIsRemoved(t *testing.T) {
+	t.Parallel()
+	p := newProject(t)
+	p.saveSource("booking", tableSource("booking"))
+	p.apply()
+	p.delete(p.cfg.Sources, "booking")
+	require.Equal(t, []string{"source booking kept"}, p.apply())
+	require.Equal(t, health.FileMissing, p.fileFindings()[0].Code)
+
+	_, err := provision.Remove(t.Context(), p.cfg.Config, "booking", true)
+	require.NoError(t, err)
+	require.Empty(t, p.status())
+}
+
 func TestRun_MissingFileFailsOnlyIfAChangeWaits(t *testing.T) {
 	t.Parallel()
 	p := newEditedProject(t)
@@ -108,7 +123,7 @@ func TestRun_MissingFileFailsOnlyIfAChangeWaits(t *testing.T) {
 	p.delete(p.cfg.Destinations, "mail")
 	p.saveDestination("seat", "trip", "/seats")
 	require.Subset(t, p.apply(), []string{"destination mail kept", "destination seat changed"})
-	require.Empty(t, p.problems())
+	require.Regexp(t, "^destination mail has no file, .*$", p.problems())
 
 	p.saveSource("booking", tableSource("booking"))
 	require.Subset(t, p.apply(), []string{"destination mail failed", "source booking waiting"})

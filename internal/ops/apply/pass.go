@@ -205,14 +205,19 @@ func (p *pass) addUnreadableDir(kind Kind, dir Dir, l listing) {
 // ErrFileMissing is the failure of an active source or destination that has no file.
 var ErrFileMissing = errors.New("it is still active, but has no file")
 
-// keptResult returns r for a source or destination that stays active without a file. For a watcher
-// that is a failure, because nobody reads its results.
+// keptResult returns r for a source or destination that stays active without a file. That does not fail a
+// single pass, because the deployment of a deleted file must succeed before its prune.
 func (p *pass) keptResult(r Result) Result {
 	if p.watching {
-		return r.failed(ErrFileMissing, p.fix("restore its file"))
+		return p.missingResult(r)
 	}
 	r.Action = Kept
 	return r
+}
+
+// missingResult returns r as the failure of a source or destination that has no file.
+func (p *pass) missingResult(r Result) Result {
+	return r.failed(ErrFileMissing, p.fix("restore its file"))
 }
 
 // fix returns the advice for a failure that the user has to resolve by doing what.

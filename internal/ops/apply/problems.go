@@ -16,7 +16,8 @@ import (
 	"github.com/ebbline/ebb/internal/wording"
 )
 
-// Problem is a stored failure or waiting change of the latest pass. Its fields are those of the [Result].
+// Problem is a stored failure, missing file or waiting change of the latest pass.
+// Its fields are those of the [Result].
 type Problem struct {
 	Kind    Kind
 	Name    string
@@ -162,6 +163,9 @@ func (p *pass) storeProblems(ctx context.Context) error {
 		}
 	}
 	for _, r := range p.results {
+		if r.Action == Kept {
+			r = p.missingResult(r)
+		}
 		if r.Action.isProblem() {
 			problem := r.problem()
 			current[problem.key()] = problem

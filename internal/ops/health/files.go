@@ -32,9 +32,12 @@ func checkFiles(ctx context.Context, p *probe) error {
 	}
 	var waiting []apply.Problem
 	for _, problem := range problems {
-		if problem.Waiting {
+		switch {
+		case problem.Waiting:
 			waiting = append(waiting, problem)
-		} else {
+		case problem.Missing && problem.Kind == apply.Source && !slices.Contains(p.sources.Names(), problem.Name):
+			// `ebb source remove` has removed it since the last pass.
+		default:
 			p.report(fileFinding(problem))
 		}
 	}
