@@ -51,7 +51,7 @@ func TestInitHandler_FlowPassesBesideOtherDestinations(t *testing.T) {
 	t.Chdir("shop")
 	flowtest.Files{
 		"sources/order.yaml": `{ aggregate: order, topic: orders, created_by: placed, canceled_by: canceled,
-  unique_by: { placed: $.attempt.id, shipped: "$.parcels[0].id", canceled: once } }`,
+  unique_by: { placed: $.attempt.id, shipped: "$.parcels[0].id", canceled: id } }`,
 		"consumers/pay.yaml": `{ destination: pay, on: placed, base_url: "https://pay.example", undo: none,
   result: [succeeded: status == 200], request: { url: "/{{ event.card }}" } }`,
 	}.Write(t, ".")

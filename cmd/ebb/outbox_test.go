@@ -44,7 +44,8 @@ func TestUp_DeliversExternalOutbox(t *testing.T) {
 		aggregatetype varchar(255) NOT NULL, aggregateid varchar(255) NOT NULL,
 		type varchar(255) NOT NULL, payload jsonb)`)
 	// The watcher would register the destination too, but possibly after the first event.
-	p.mustRun("apply", "--sources", dirWith(t, "aggregate: shop\noutbox: {table: shop.outbox}"), "--destinations", dirWith(t, file))
+	const source = "aggregate: shop\noutbox: {table: shop.outbox}\nunique_by: {order.created: id}"
+	p.mustRun("apply", "--sources", dirWith(t, source), "--destinations", dirWith(t, file))
 	exec(insert + `'{"orderId": 9007199254740993, "total": 12.30}')`)
 	require.JSONEq(t, `{"order":9007199254740993,"total":12.30}`, testkit.Receive(t, calls, "the call for the first event"))
 

@@ -36,7 +36,7 @@ const (
 	shopSource = `aggregate: purchase
 outbox: { table: public.outbox }
 created_by: Created
-unique_by: { Created: once, Shipped: once, Returned: $.number }
+unique_by: { Created: once, Changed: id, Archived: id, Shipped: once, Returned: $.number }
 `
 
 	shopDestination = `destination: %[1]s

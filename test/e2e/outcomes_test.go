@@ -36,7 +36,8 @@ func TestOutcomeWebhook_SurvivesKillOutageAndRejection(t *testing.T) {
 	_, err := admin.CreateTopic(t.Context(), 1, 1, nil, topic)
 	require.NoError(t, err)
 	spec, err := sources.Parse("hotel.yaml", fmt.Appendf(nil,
-		"aggregate: booking\ntopic: %s\ncreated_by: placed\noutcomes: {base_url: %q, url: /outcomes}\n", topic, service.url))
+		"aggregate: booking\ntopic: %s\ncreated_by: placed\nunique_by: {placed: id}\noutcomes: {base_url: %q, url: /outcomes}\n",
+		topic, service.url))
 	require.NoError(t, err)
 	store, err := sagastore.Open(sagastore.Config{Env: testkit.Env(s.ebb.DB()), Encoder: orders.Encoder{}})
 	require.NoError(t, err)

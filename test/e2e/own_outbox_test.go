@@ -32,7 +32,7 @@ func startTenant(t *testing.T) *tenant {
 	_, err := s.ebb.DB().Exec(t.Context(),
 		"CREATE TABLE public.outbox (id bigserial PRIMARY KEY, aggregatetype text, aggregateid text, type text, payload jsonb)")
 	require.NoError(t, err)
-	s.exits(0, "source", "add", "public.outbox", "--aggregate", "shop", "--sources", t.TempDir())
+	s.exits(0, "source", "add", "public.outbox", "--aggregate", "shop", "--unique-by", "Due=id", "--sources", t.TempDir())
 	s.deploy("psp", fmt.Sprintf("destination: psp\naggregate: shop\non: Due\nbase_url: %s\nidempotent: false\nundo: none\n"+
 		"request: { url: \"/{{ event.charge }}\" }\n%s\n", api.url, okResult))
 	return s

@@ -22,7 +22,7 @@ fields: { key: cart, type: kind, payload: body }
 created_by: Placed
 canceled_by: Canceled
 cancel_after_pivot: keep
-unique_by: { Placed: $.attempt, Shipped: once }
+unique_by: { Placed: $.attempt, Canceled: id, Shipped: once }
 `
 
 // refusedFiles holds the event and the rules of each destination. The names do not sort in the order of the calls.

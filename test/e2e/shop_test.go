@@ -71,7 +71,7 @@ func startShopWith(t *testing.T, o shopOptions) (shop, string) {
 	s.write(o.prior...)
 	file := filepath.Join(t.TempDir(), "shop.yaml")
 	require.NoError(t, os.WriteFile(file, fmt.Appendf(nil, "aggregate: shop\noutbox: {%s}\nfields: {%s}\n"+
-		"created_by: Placed\nunique_by: {Placed: id}\nignore: [invoice, Viewed]\n"+
+		"created_by: Placed\nunique_by: {Placed: id, Due: id, Renamed: id}\nignore: [invoice, Viewed]\n"+
 		"amount: $.total\ncurrency: {const: EUR}\n", outbox, fields), 0o600))
 	out := s.applySource(file)
 	s.deploy("psp", fmt.Sprintf("destination: psp\naggregate: shop\non: [Placed, Due]\nbase_url: %s\nidempotent: false\nundo: none\n"+

@@ -89,6 +89,7 @@ func startInfraStack(t *testing.T, o harness.Options) *stack {
 func newStack(t *testing.T, start func(testing.TB, harness.Options) *harness.Ebb, o harness.Options) *stack {
 	t.Helper()
 	o.Env = append([]string{"EBB_LOG_LEVEL=debug", "FIELD_TOKEN=" + canary}, o.Env...)
+	o = withRulesForRepeats(t, o)
 	ebb := start(t, o)
 	return &stack{t: t, dir: ebb.Destinations(), sim: o.Sim, ebb: ebb}
 }

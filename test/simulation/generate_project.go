@@ -30,6 +30,9 @@ func (d dice) drawProject() story.Project {
 			p.Source.UniqueBy[eventType] = rule
 		}
 	}
+	if p.Source.UniqueBy[story.Canceled] == "once" && p.Source.UniqueBy[story.Placed] != "once" {
+		delete(p.Source.UniqueBy, story.Canceled) // `ebb check` would refuse it
+	}
 	delayChance := pick(d, 0, 0, 25, 50)
 	for _, name := range destinationNames[:pick(d, 2, 3, 3, 4, 4, 5, 6)] {
 		dest := story.Destination{Name: name}

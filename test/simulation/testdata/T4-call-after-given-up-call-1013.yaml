@@ -1,7 +1,7 @@
 # A call parks if it runs after one that was given up, even if that call's event lacked its
 # unique_by value.
 seed: 1013
-source: {unique_by: {canceled: once, placed: $.ref}}
+source: {unique_by: {placed: $.ref}}
 destinations:
   - {name: alpha, events: [placed]}
   - {name: beta, events: [placed, edited], after: alpha}

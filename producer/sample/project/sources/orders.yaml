@@ -9,7 +9,7 @@ fields:
   traceparent: traceparent
 created_by: OrderCreated
 canceled_by: OrderCanceled
-unique_by: { OrderCreated: id, OrderCanceled: id } # the service never writes an event twice
+unique_by: { OrderCreated: id, OrderCanceled: id, OrderStatusUpdated: id } # the service never writes an event twice
 ignore: OrderStatusUpdated # no dead letters if no destination subscribes to it
 cancel_reason: $.reason
 amount: $.totalAmount
