@@ -109,11 +109,11 @@
 //
 // # Calls in doubt
 //
-// With "idempotent: true", Ebb retries an in-doubt call with the same key. This is safe only if the
-// external system receives the key and deduplicates by it. With a [Finder], Ebb calls Find and,
-// unless the handler is idempotent, retries Do only after [ErrNotFound]. With neither, the step
-// parks until an operator runs `ebb saga record`. A call during which the process dies five times
-// in a row parks too.
+// With "idempotent: true", Ebb retries an in-doubt call with the same key, for 24 hours or the
+// file's "window". This is safe only if the external system receives the key and deduplicates by it.
+// With a [Finder], Ebb calls Find and, unless the handler is idempotent, retries Do only after
+// [ErrNotFound]. With neither, the step parks until an operator runs `ebb saga record`. A call during
+// which the process dies five times in a row parks too.
 //
 // The same holds for an in-doubt Undo, with [UndoFinder] in place of Finder. Set
 // "undo: {idempotent: true}" if only Undo is safe to repeat. With "undo: none", Ebb never calls
@@ -122,8 +122,8 @@
 // A rejected retry does not prove that the in-doubt attempt failed, so Ebb calls Find or parks. Set
 // "idempotent: {same_response: true}" if a retry always returns the result of the first attempt.
 //
-// Ebb cannot see a handler's credentials. Before you move it to another account, wait until no call is
-// in doubt, because that account knows none of the keys.
+// Ebb cannot see a handler's address or credential. Before you change either, wait until no call is
+// in doubt, because the external system may then know none of the keys.
 //
 // Each running Do or Undo holds a database lock on its key, even past its timeout, so no replica
 // starts a second attempt or calls Find for it. ErrNotFound counts only 30 seconds after the

@@ -30,8 +30,8 @@ type Destination struct {
 	Aggregate string
 	// Endpoint makes the calls.
 	Endpoint Endpoint
-	// Credential, if not nil, returns a fingerprint of the credential that calls currently use.
-	Credential func() string
+	// Connection, if not nil, returns the connection that calls currently use.
+	Connection func() saga.Connection
 	// Timeout is the maximum duration of a call.
 	Timeout time.Duration
 	// LeaseMargin is the amount by which a lease exceeds Timeout.
@@ -64,7 +64,7 @@ func DestinationOf(e *endpoint.HTTP, version int) Destination {
 	if s.Handler {
 		d.LookupLease = endpoint.MaxFinds*s.Timeout + leaseMargin
 	} else {
-		d.Credential = e.Fingerprint
+		d.Connection = e.Connection
 	}
 	idempotent := s.Rules.Idempotency != saga.NotIdempotent && s.Rules.KeyPolicy(saga.Undo).Idempotency != saga.NotIdempotent
 	if s.Limits.RateInterval == 0 && idempotent {

@@ -85,8 +85,8 @@ func (c *caller) claimRequest(slots int) sagastore.ClaimRequest {
 		Destination: c.dest.Name, Direction: c.dir, Worker: c.cfg.Worker, Limit: slots, Lease: c.dest.lease(), Prepare: c.prepare,
 		Version: c.dest.Version, LookupLease: c.dest.LookupLease, CatchingUp: c.catchingUp.Load(),
 	}
-	if c.dest.Credential != nil {
-		req.Credential = c.dest.Credential()
+	if c.dest.Connection != nil {
+		req.Connection = c.dest.Connection()
 	}
 	return req
 }

@@ -129,9 +129,8 @@ type Saga struct {
 type Env struct {
 	// Now is the current database time.
 	Now Instant
-	// Credential is a fingerprint of the credential with which a claimed step would be sent. Only
-	// Claim reads it.
-	Credential string
+	// Connection is that with which a claimed step would be sent. Only Claim reads it.
+	Connection Connection
 	// Jitter returns a random duration up to atMost. If nil, no jitter is applied.
 	Jitter func(atMost time.Duration) time.Duration
 	// OnHold reports whether the compensation that do step t would cause is on hold because too

@@ -76,7 +76,7 @@ func (s *Saga) isDue(t *Step, now Instant) bool {
 }
 
 // stopUnsafeAttempt parks a due step, or returns it to waiting, if its next attempt must not be
-// made. Otherwise it only records the credential that the attempt will use.
+// made. Otherwise it only records the connection that the attempt will use.
 func (a *Aggregate) stopUnsafeAttempt(env Env, s *Saga, t *Step) (stopped bool) {
 	// A step that awaits a callback has nothing to send. It is due only because its deadline has
 	// passed.
@@ -85,14 +85,11 @@ func (a *Aggregate) stopUnsafeAttempt(env Env, s *Saga, t *Step) (stopped bool) 
 		return true
 	}
 
-	// Under another credential, the destination may not recognize the key of a call that has
-	// succeeded.
-	hasOtherCredential := t.CredentialChanged || t.Credential != "" && t.Credential != env.Credential
-	if t.HasPriorSuccess() && hasOtherCredential && !t.Pending() && !t.Rules.HasLookup(t.Dir) {
-		t.park(ReasonCredentialChanged, "not resent, because the credential has changed since the call succeeded and there is no lookup")
+	t.trackConnection(env.Connection)
+	parked := s.parkForConnection(env, t)
+	if parked {
 		return true
 	}
-	t.trackCredential(env.Credential)
 
 	sendsRequest := !t.NextIsLookup(env)
 	if sendsRequest && t.keyExpired(env) {

@@ -32,9 +32,10 @@
 // undoes the whole lifecycle. A rejection in a later event undoes only that event.
 //
 // A call that gets neither a success nor a rejection is retried (retry.go). If it may have taken
-// effect, it is in doubt until a resend or a lookup has its result (doubt.go, lookup.go). If the
-// result cannot be known, or only a person can decide, the step is PARKED until an operator acts
-// (operator.go). [Aggregate.Status] sums up the order (status.go).
+// effect, it is in doubt until a resend or a lookup has its result (doubt.go, lookup.go). Both
+// depend on the destination's address and credential (connection.go). If the result cannot be known,
+// or only a person can decide, the step is PARKED until an operator acts (operator.go).
+// [Aggregate.Status] sums up the order (status.go).
 //
 // # Between events
 //

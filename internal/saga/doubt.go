@@ -4,9 +4,8 @@ package saga
 // doubt (G3). Only a definitive result clears the doubt, from the destination or from an operator
 // who has verified it there.
 //
-// A request in doubt is resent only if the destination will recognize its key. After the
-// idempotency window or a change of credential, it is looked up first. Without a lookup, it parks
-// in the former case. In the latter it is resent, unless it has a prior success.
+// A request in doubt is resent only if the destination will recognize its key: within the
+// idempotency window, and over the same [Connection]. Otherwise it is looked up, or parks.
 //
 // A saga does not ask an operator for a result that it can do without; see endUnknownCalls.
 
@@ -82,22 +81,10 @@ func (t *Step) clearDoubt() {
 // assumed to have caught up, even if no later call proves it.
 const UnprovenFactor = 10
 
-// trackCredential records the fingerprint of the credential that a claim would send. If a restore
-// has lost the earlier fingerprint, the credential is assumed to be unchanged.
-func (t *Step) trackCredential(fingerprint string) {
-	switch {
-	case !t.InDoubt(), t.Credential == "":
-		t.Credential = fingerprint
-		t.CredentialChanged = false
-	case fingerprint != t.Credential:
-		t.CredentialChanged = true
-	}
-}
-
 // deduplicated reports whether the destination is known to recognize a resend of the step's
-// request. Many destinations keep keys for a limited time, and separately for each credential.
+// request.
 func (t *Step) deduplicated(env Env) bool {
-	return t.Rules.canResend(t.Dir) && !t.keyWindowElapsed(env) && !t.CredentialChanged
+	return t.Rules.canResend(t.Dir) && !t.keyWindowElapsed(env) && !t.connectionChanged()
 }
 
 // mustLookUp reports whether a lookup has to precede the next resend.
@@ -114,7 +101,7 @@ func (t *Step) NextIsLookup(env Env) bool {
 // replaysResponse reports whether the response to a resend is also the response to earlier
 // attempts.
 func (t *Step) replaysResponse() bool {
-	return t.Rules.KeyPolicy(t.Dir).Idempotency == SameResponse && !t.CredentialChanged
+	return t.Rules.KeyPolicy(t.Dir).Idempotency == SameResponse && !t.connectionChanged()
 }
 
 // needsResult reports whether what the saga does next depends on the result of step t.
@@ -181,8 +168,7 @@ func (t *Step) keyExpired(env Env) bool {
 
 // keyWindowElapsed reports whether the destination's idempotency window has elapsed.
 func (t *Step) keyWindowElapsed(env Env) bool {
-	window := t.Rules.KeyPolicy(t.Dir).Window
-	return window > 0 && env.Now >= t.FirstSent.Add(window)
+	return env.Now >= t.FirstSent.Add(t.Rules.KeyPolicy(t.Dir).Retention())
 }
 
 // parkPaused parks in-doubt steps that have exceeded Rules.MaxElapsed at a paused destination (G9).

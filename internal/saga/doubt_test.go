@@ -107,30 +107,6 @@ func TestG03_IdempotencyWindowCountsFromFirstAttempt(t *testing.T) {
 	require.ErrorIs(t, a.Retry(expired, eventID(0), "charge", saga.Do), saga.ErrUnresolved)
 }
 
-// An API that repeats its first response may do so only for the same credential. Under another one, a
-// rejection says nothing about the first attempt, which may have charged the card.
-func TestG03_RejectionUnderNewCredentialLeavesDoubt(t *testing.T) {
-	t.Parallel()
-	for name, c := range map[string]struct {
-		credential string
-		want       saga.State
-		inDoubt    bool
-	}{
-		"same credential": {"old", saga.Failing, false},
-		"new credential":  {"new", saga.Running, true},
-	} {
-		t.Run(name, func(t *testing.T) {
-			t.Parallel()
-			a, step := newCharge(saga.Rules{Idempotency: saga.SameResponse})
-			sendCharge(t, a, saga.Env{Now: early, Credential: "old"}, saga.OutcomeUnknown)
-			sendCharge(t, a, saga.Env{Now: early.Add(time.Minute), Credential: c.credential}, saga.OutcomeRejected)
-			require.Equal(t, c.want, a.Sagas[0].State)
-			require.Equal(t, c.inDoubt, step.InDoubt())
-			require.Equal(t, c.inDoubt, step.HasRejectedResend())
-		})
-	}
-}
-
 // inFlight returns an order whose call or undo was sent at early, and has no result. The request
 // in direction dir has the key policy own, and the opposite request has other.
 func inFlight(dir saga.Direction, own, other saga.KeyPolicy) (*saga.Aggregate, *saga.Step) {

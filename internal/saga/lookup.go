@@ -56,6 +56,8 @@ func (a *Aggregate) handleLookupResult(env Env, s *Saga, t *Step, r Result) {
 		a.handleRejectedResend(env, t, r)
 	case t.Pending():
 		a.handlePending(env, s, t, r)
+	case r.Outcome == OutcomeNotFound && t.AddressChanged && (consistent && !r.InDoubt || env.Now >= t.caughtUpAt()):
+		t.park(ReasonAddressChanged, "not found, but the address has changed since the request was sent")
 	case r.Outcome == OutcomeNotFound && consistent && !r.InDoubt:
 		a.handleNotFound(env, s, t)
 	default:

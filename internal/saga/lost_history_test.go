@@ -108,6 +108,9 @@ func TestLostUndos_ResentCallMayHaveBeenUndone(t *testing.T) {
 		"the rejection repeats": func(o *shopOrder, s *Saga) { o.answer(s, "seat", Do, OutcomeRejected) },
 		"a cancel follows a week later": func(o *shopOrder, s *Saga) {
 			o.run(wording.Completed, "do seat")
+			keepsKeys := *s.Step("seat", Do).Rules
+			keepsKeys.Window = Forever
+			s.Step("seat", Do).Rules = &keepsKeys
 			o.env.Now = o.env.Now.Add(7 * 24 * time.Hour)
 			o.Cancel(o.env, CancelLimit(2), "canceled")
 			o.StartCompensation(o.env, s.ID)

@@ -57,7 +57,7 @@ const (
 	actReleaseHold       // the compensation hold ends
 	actPause             // an operator pauses all destinations
 	actResume            // and resumes them
-	actRotate            // an operator changes the credential
+	actRotate            // an operator changes the credential or the address
 	actBackup            // the store is backed up
 	actRestore           // the store is restored from backup and recovered
 	actReclassify        // an operator adds a rule for an unmatched response
@@ -80,7 +80,7 @@ var actionNames = [...]string{
 	"operator retries", "operator confirms effect", "operator confirms no effect",
 	"operator confirms rejection", "operator completes manually", "operator skips",
 	"operator compensates", "operator keeps", "too many sagas fail", "deadline passes", "time passes", "the hold ends",
-	"operator pauses", "operator resumes", "credential changes",
+	"operator pauses", "operator resumes", "connection changes",
 	"backup", "restore, published:", "reclassified", "reclassified as retry", "callback", "contradicting callback",
 	"resent", "redone", "reversed and accepted", "sent now",
 }
@@ -382,10 +382,12 @@ func (w *world) lookupActions(out []action, m action) []action {
 	if m.dir == undo {
 		known = min(w.undid[m.e][m.d], applied)
 	}
-	switch known {
-	case applied:
+	switch {
+	case w.isAtOldAddress(m):
+		add(actNotFound)
+	case known == applied:
 		add(actSucceed)
-	case keyRejected, undoneByKey:
+	case known == keyRejected, known == undoneByKey:
 		if !w.canDeliver(m) {
 			add(actReject)
 		}

@@ -6,27 +6,51 @@ import (
 	"github.com/ebbline/ebb/internal/saga"
 )
 
-// credentials lists the values of Step.Credential in a world whose credential rotates.
-var credentials = []string{"", "old", "new"}
+// fingerprints lists the values of Step.Credential or Step.Address in a world where that changes.
+var fingerprints = []string{"", "old", "new"}
 
-// changedCredential encodes Step.CredentialChanged, after which Step.Credential no longer matters.
-const changedCredential = 3
+// changedFingerprint encodes a step that has the old fingerprint, and was claimed with the new one.
+const changedFingerprint = 3
 
-// credential returns the fingerprint of the current credential.
-func (w *world) credential() string {
-	switch {
-	case !w.b.rotates:
-		return ""
-	case w.rotated:
-		return "new"
+func rotates(b *bounds) { b.rotates = true }
+
+func moves(b *bounds) {
+	b.rotates = true
+	b.moves = true
+}
+
+// connection returns the current connection.
+func (w *world) connection() saga.Connection {
+	fingerprint := "old"
+	if w.rotated {
+		fingerprint = "new"
 	}
-	return "old"
+	switch {
+	case w.b.moves:
+		return saga.Connection{Address: fingerprint}
+	case w.b.rotates:
+		return saga.Connection{Credential: fingerprint}
+	}
+	return saga.Connection{}
+}
+
+// changingFields returns the fields of a step for the part of the connection that changes.
+func (w *world) changingFields(t *saga.Step) (fingerprint *string, changed *bool) {
+	if w.b.moves {
+		return &t.Address, &t.AddressChanged
+	}
+	return &t.Credential, &t.CredentialChanged
+}
+
+// isAtOldAddress reports whether the effect of the move's step is where no lookup can see it.
+func (w *world) isAtOldAddress(m action) bool {
+	return w.b.moves && w.orphaned&keyBit(int(m.e), int(m.d), int(m.dir)) != 0
 }
 
 // keyBit returns a step's bit in environment.orphaned.
 func keyBit(e, d, dir int) uint32 { return 1 << (2*(e*maxDests+d) + dir) }
 
-// rotate changes the credential, so that the API no longer recognizes the keys that it has seen.
+// rotate changes the connection, so that the API no longer recognizes the keys that it has seen.
 func (w *world) rotate() {
 	w.rotated = true
 	for e, plan := range w.b.plans {
@@ -65,25 +89,28 @@ func (w *world) checkDoubt(s *saga.Saga, t *saga.Step) {
 	}
 }
 
-// encodeDoubt returns the byte that encodes a step's credential, expired leases, doubt and abort.
+// encodeDoubt returns the byte that encodes a step's connection, expired leases, doubt and abort.
 func (w *world) encodeDoubt(t *saga.Step) byte {
-	if t.State.Terminal() && (t.State != saga.Succeeded || w.b.resends == 0 || !w.b.rotates) {
+	needsConnection := w.b.rotates && (t.State == saga.Succeeded && w.b.resends > 0 || t.UndoByKey)
+	if t.State.Terminal() && !needsConnection {
 		return byte(t.Doubt) << 3
 	}
 	countsLeases := w.b.crashLoop || t.Rules.MaxAttempts != noLimit
-	credential := byte(slices.Index(credentials, t.Credential))
-	if t.CredentialChanged {
-		credential = changedCredential
+	fingerprint, changed := w.changingFields(t)
+	connection := byte(slices.Index(fingerprints, *fingerprint))
+	if *changed {
+		connection = changedFingerprint
 	}
-	return credential | bit(countsLeases && t.ExpiredLeases > 0, 2) | byte(t.Doubt)<<3 | byte(t.Abort)<<6
+	return connection | bit(countsLeases && t.ExpiredLeases > 0, 2) | byte(t.Doubt)<<3 | byte(t.Abort)<<6
 }
 
 func (w *world) decodeDoubt(in byte, t *saga.Step) {
-	if in&3 == changedCredential {
-		t.Credential = "old"
-		t.CredentialChanged = true
+	fingerprint, changed := w.changingFields(t)
+	if in&3 == changedFingerprint {
+		*fingerprint = "old"
+		*changed = true
 	} else {
-		t.Credential = credentials[in&3]
+		*fingerprint = fingerprints[in&3]
 	}
 	t.Abort = saga.Abort(in >> 6)
 	t.Doubt = saga.Doubt(in >> 3 & 7)

@@ -223,6 +223,9 @@ func (w *world) deliverUndo(e, d int) {
 		}
 		return
 	}
+	if w.step(e, d, do).UndoByKey && w.orphaned&keyBit(e, d, do) != 0 {
+		w.violate("%s was undone by a key that the API no longer knows", me)
+	}
 	w.checkUndoAllowed(e, d)
 	w.undid[e][d] = 1
 	if w.keepUndone {

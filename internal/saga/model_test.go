@@ -261,15 +261,19 @@ func TestG09_UnneededResults(t *testing.T) {
 	})
 }
 
-// A request that the API may not recognize is looked up before it is resent.
+// A request that the API may not recognize is never resent while it is in doubt.
 func TestG03_LookupPrecedesUnsafeResend(t *testing.T) {
 	t.Parallel()
 	checkAll(t, map[string]bounds{
-		"credential changes":          orders(single, faults(3), retries(1), lookup, undoLookup, func(b *bounds) { b.rotates = true }),
-		"keys expire":                 orders(single, faults(3), retries(1), lookup, undoLookup, func(b *bounds) { b.keysExpire = true }),
-		"only the undo is idempotent": orders(single, faults(2), idempotency(saga.NotIdempotent), undoIs(saga.Idempotent)),
-		"the undo is not idempotent":  orders(single, faults(2), undoIs(saga.NotIdempotent), undoLookup),
-		"a step kills its workers":    orders(single, faults(3), retries(1), lookup, func(b *bounds) { b.crashLoop = true }),
+		"credential changes":            orders(single, faults(3), retries(1), lookup, undoLookup, rotates),
+		"credential changes, no lookup": orders(single, faults(2), retries(1), resolutions(1), rotates),
+		"credential changes, by key":    orders(single, faults(2), retries(1), undoByKey, rotates),
+		"address changes":               orders(single, faults(2), retries(1), resolutions(1), lookup, undoLookup, moves),
+		"address changes, no lookup":    orders(single, faults(2), retries(1), undoByKey, moves),
+		"keys expire":                   orders(single, faults(3), retries(1), lookup, undoLookup, func(b *bounds) { b.keysExpire = true }),
+		"only the undo is idempotent":   orders(single, faults(2), idempotency(saga.NotIdempotent), undoIs(saga.Idempotent)),
+		"the undo is not idempotent":    orders(single, faults(2), undoIs(saga.NotIdempotent), undoLookup),
+		"a step kills its workers":      orders(single, faults(3), retries(1), lookup, func(b *bounds) { b.crashLoop = true }),
 	})
 }
 
@@ -459,7 +463,8 @@ func TestResend_LeavesOneEffect(t *testing.T) {
 		"unmatched, an operator decides":       orders(single, resends(1), faults(1), unmatched(1), retries(1), resolutions(2)),
 		"rejects resends, an operator decides": orders(single, resends(1), faults(1), idempotency(saga.Idempotent), resolutions(2)),
 		"not idempotent, an operator decides":  orders(ab, resends(2), idempotency(saga.NotIdempotent), resolutions(2)),
-		"credential changes":                   orders(single, resends(1), retries(1), func(b *bounds) { b.rotates = true }),
+		"credential changes":                   orders(single, resends(1), retries(1), rotates),
+		"address changes":                      orders(single, resends(1), resolutions(1), lookup, moves),
 		"A is the pivot, an operator decides":  orders(ab, resends(1), pivot(0), resolutions(1)),
 		"data loss":                            orders(ab, resends(2), loss, cancelAt(0)),
 		"data loss, a cancel":                  orders(ab, resends(1), loss),

@@ -48,6 +48,15 @@ func mutations() []mutation {
 	faulty := orders(faults(2), repartitioned)
 	oneStep := plans([]saga.Rules{after()}, []int{0})
 	return []mutation{
+		{"a call is resent with another credential", orders(oneStep, faults(1), rotates), []edit{
+			{"connection.go", "case t.CredentialChanged && sendsRequest", "$0 && !MUTATED"},
+		}},
+		{"a new address is trusted to know a call", orders(oneStep, faults(1), lookup, moves), []edit{
+			{"lookup.go", "OutcomeNotFound && t.AddressChanged", "$0 && !MUTATED"},
+		}},
+		{"a call is undone by a key that is unknown", orders(oneStep, faults(1), undoByKey, rotates), []edit{
+			{"connection.go", "case isElsewhere && sendsRequest", "$0 && !MUTATED"},
+		}},
 		{"a delay is ignored", orders(oneStep, delayed(0)), []edit{
 			{"claim.go", "t.NotBefore > env.Now", "$0 && !MUTATED"},
 		}},

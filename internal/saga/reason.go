@@ -47,7 +47,9 @@ const (
 	// ReasonKeyExpired marks a step that is parked in doubt because the destination has forgotten
 	// its key.
 	ReasonKeyExpired ReasonCode = "key_expired"
-	// ReasonCredentialChanged marks a parked resend that the destination would not recognize.
+	// ReasonAddressChanged and ReasonCredentialChanged mark a step that is parked because the
+	// destination may not know its earlier request, or the call that it undoes. See [Connection].
+	ReasonAddressChanged    ReasonCode = "address_changed"
 	ReasonCredentialChanged ReasonCode = "credential_changed"
 	// ReasonUnresolved marks a step that is parked in doubt after its resends or lookups.
 	ReasonUnresolved ReasonCode = "unresolved"
@@ -144,7 +146,7 @@ var ReasonCodes = []ReasonCode{
 	ReasonUnauthorized, ReasonUnmatched, ReasonHTTPStatus, ReasonInvalidEnv, ReasonMisconfigured, ReasonUnreachable, ReasonTimeout,
 	ReasonConnectionClosed, ReasonBadResponse, ReasonInterrupted, ReasonRenderFailed, ReasonNoRoute, ReasonHandlerError,
 	ReasonCreateCompensated, ReasonDependencyGivenUp, ReasonConditionFalse, ReasonNoEncryptionKey, ReasonInvalidDelay,
-	ReasonHandlerPanicked, ReasonHandlerTimeout, ReasonAbortFailed,
+	ReasonHandlerPanicked, ReasonHandlerTimeout, ReasonAbortFailed, ReasonAddressChanged,
 }
 
 // Failure is what an attempt got instead of a success. It outlasts the step's Code, which says what

@@ -74,6 +74,7 @@ func (a *Aggregate) Record(env Env, id ID, dest string, dir Direction, epoch int
 	if t == nil {
 		return ErrNoStep
 	}
+	r = s.distrustAbsence(t, r)
 	current := t.State == Calling && t.Epoch == epoch
 	if !current && (r.Outcome != OutcomeSucceeded || epoch < t.Since) {
 		return ErrFenced

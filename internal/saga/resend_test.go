@@ -134,6 +134,7 @@ func TestResend_AsksBeforeUnsafeResend(t *testing.T) {
 	} {
 		a, s, env := done(t, r)
 		s.Steps[0].Credential = "sandbox"
+		env.Connection.Credential = "live"
 		env.Now += 10
 		require.NoError(t, a.Resend(env, s.ID, "A", saga.Do), name)
 		_, err := a.Claim(env, s.ID, "A", saga.Do, "w", env.Now)

@@ -108,6 +108,7 @@ func (a *Aggregate) Reclassify(env Env, id ID, dest string, dir Direction, epoch
 	case !t.Reclassifiable() || t.Response.Epoch != epoch:
 		return ErrNoResponse
 	}
+	r = s.distrustAbsence(t, r)
 	if r.Outcome != OutcomeSucceeded && r.Outcome != OutcomeRejected && r.Outcome != OutcomePending {
 		if t.Pending() { // only a result can end the wait
 			r = Result{Outcome: OutcomePending, Callback: true, Reason: r.Reason, Abort: r.Abort}

@@ -2,6 +2,7 @@ package saga
 
 import (
 	"cmp"
+	"math"
 	"time"
 )
 
@@ -33,7 +34,8 @@ type Rules struct {
 	Handler bool `json:",omitempty"`
 	// UndoNone indicates that no route of the destination has an undo.
 	UndoNone bool `json:",omitempty"`
-	// UndoKeyPolicy, if not nil, replaces Idempotency and Window for undo steps.
+	// UndoKeyPolicy, if not nil, replaces Idempotency, Window and KeysAcrossCredentials for undo
+	// steps.
 	UndoKeyPolicy *KeyPolicy `json:",omitempty"`
 	// Pivot indicates that the lifecycle only moves forward once this step has succeeded.
 	Pivot bool `json:",omitempty"`
@@ -41,8 +43,9 @@ type Rules struct {
 	// of the step. A cancel that follows such an event never compensates on its own. It requires
 	// Pivot.
 	PivotEvent bool `json:",omitempty"`
-	// Window is how long the destination retains a key after the first send. Zero means forever.
-	Window time.Duration
+	// Window and KeysAcrossCredentials are part of the [KeyPolicy].
+	Window                time.Duration
+	KeysAcrossCredentials bool `json:",omitempty"`
 	// Conditional indicates that the step may be skipped because its condition is false.
 	Conditional bool `json:",omitempty"`
 	// ConditionsRead lists the destinations in After whose responses the step's conditions read. The
@@ -77,7 +80,7 @@ func (r *Rules) KeyPolicy(dir Direction) KeyPolicy {
 	if dir == Undo && r.UndoKeyPolicy != nil {
 		return *r.UndoKeyPolicy
 	}
-	return KeyPolicy{Idempotency: r.Idempotency, Window: r.Window}
+	return KeyPolicy{Idempotency: r.Idempotency, Window: r.Window, AcrossCredentials: r.KeysAcrossCredentials}
 }
 
 // canResend reports whether a request can be resent without duplicating its effect.
@@ -107,9 +110,20 @@ func (r *Rules) ConsistencyDelayFor(dir Direction) time.Duration {
 // KeyPolicy describes what a destination does with an idempotency key.
 type KeyPolicy struct {
 	Idempotency Idempotency
-	// Window is how long the destination retains a key after the first send. Zero means forever.
+	// Window is how long the destination retains a key after the first send. Zero means DefaultWindow.
 	Window time.Duration
+	// AcrossCredentials indicates that the destination still knows a key after a change of credential.
+	AcrossCredentials bool `json:",omitempty"`
 }
+
+// Values of KeyPolicy.Window.
+const (
+	DefaultWindow               = 24 * time.Hour
+	Forever       time.Duration = math.MaxInt64
+)
+
+// Retention returns the Window, or its default.
+func (p KeyPolicy) Retention() time.Duration { return cmp.Or(p.Window, DefaultWindow) }
 
 // Idempotency describes how a destination handles a request resent with the same key.
 type Idempotency uint8

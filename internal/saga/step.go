@@ -57,13 +57,14 @@ type Step struct {
 	FirstSent Instant
 	// SentUntil is the lease expiry of the last attempt that may have sent the request.
 	SentUntil Instant
-	// Credential is the [Env.Credential] of the attempts that are in doubt or in flight.
-	// CredentialChanged is set if the step was claimed with another one while it was in doubt.
-	Credential        string
+	// Address and Credential are the [Connection] of the attempts that are in doubt or in flight, or
+	// else of the latest one.
+	Address    string
+	Credential string
+	// AddressChanged and CredentialChanged are set if the step was in doubt at its latest claim, and
+	// that claim had another connection.
+	AddressChanged    bool
 	CredentialChanged bool
-	// Address and AddressChanged are their equivalents for the destination's address.
-	Address        string
-	AddressChanged bool
 	// LookingUp indicates that the claim is for a lookup or a poll rather than the step's request.
 	LookingUp bool
 	// UndoByKey marks a do step that was abandoned while in doubt and must be undone by key.

@@ -87,7 +87,7 @@ func (w *walk) mayStillArrive(dir saga.Direction) bool {
 
 // hasKeyExpired reports whether the destination may have forgotten the current key of a step.
 func (w *walk) hasKeyExpired(dir saga.Direction) bool {
-	return w.rules.Window > 0 && w.env.Now >= w.records[dir].key.firstSent.Add(w.rules.Window)
+	return w.env.Now >= w.records[dir].key.firstSent.Add(w.rules.Window)
 }
 
 // recordClaim records and checks a claim of the step that was before.
@@ -98,10 +98,11 @@ func (w *walk) recordClaim(before saga.Step) {
 	r.latestEpoch = t.Epoch
 
 	if !before.InDoubt() {
-		r.credential = w.env.Credential
+		r.credential = w.env.Connection.Credential
 	}
-	hasOtherCredential := r.credential != w.env.Credential
+	hasOtherCredential := r.credential != w.env.Connection.Credential
 	w.require(t.CredentialChanged == hasOtherCredential, "CredentialChanged is %t", t.CredentialChanged)
+	w.require(t.LookingUp || !hasOtherCredential, "a request in doubt was resent with another credential")
 	w.reach(doubtAcrossCredential, hasOtherCredential)
 
 	if t.LookingUp {
@@ -145,7 +146,7 @@ func (w *walk) checkFirstRequest(t *saga.Step) {
 	now := w.env.Now
 	want := saga.Step{
 		Dest: "A", Dir: t.Dir, State: saga.Calling, SpecVersion: 1, Rules: w.rules,
-		Worker: "worker", Lease: now.Add(walkLease), Credential: w.env.Credential,
+		Worker: "worker", Lease: now.Add(walkLease), Credential: w.env.Connection.Credential,
 		Attempt: 1, Requests: 1, FirstAttempt: now, FirstSent: now, SentUntil: now.Add(walkLease),
 
 		// These outlast a key.

@@ -61,12 +61,12 @@ type walkEntry struct {
 func newWalk(t *testing.T, seed uint64, reached map[situation]int) *walk {
 	w := &walk{
 		t: t, seed: seed, random: rand.New(rand.NewPCG(seed, 0)), reached: reached,
-		env:     saga.Env{Now: early, Credential: "first"},
+		env:     saga.Env{Now: early, Connection: saga.Connection{Credential: "first"}},
 		records: map[saga.Direction]*stepRecord{saga.Do: {}, saga.Undo: {}},
 	}
 	w.rules = &saga.Rules{
 		Idempotency:          oneOf(w, saga.NotIdempotent, saga.Idempotent, saga.SameResponse),
-		Window:               oneOf(w, 0, walkWindow),
+		Window:               oneOf(w, saga.Forever, walkWindow),
 		Lookup:               oneOf(w, false, true),
 		UndoLookup:           oneOf(w, false, true),
 		ConsistencyDelay:     walkConsistencyDelay,
@@ -250,7 +250,7 @@ func (w *walk) cancel(saga.Step) {
 }
 
 func (w *walk) rotateCredential(saga.Step) {
-	w.env.Credential += "+"
+	w.env.Connection.Credential += "+"
 	w.accepted(saga.Do, "new credential", nil)
 }
 

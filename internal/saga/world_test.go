@@ -96,6 +96,9 @@ type bounds struct {
 	keysExpire bool
 	// rotates lets the credential change once, after which the API does not recognize earlier keys.
 	rotates bool
+	// moves makes that change one of the address instead. The new address knows nothing of earlier
+	// requests.
+	moves bool
 	// crashLoop makes a step's second expired lease in a row count as its last.
 	crashLoop bool
 	// unmatched limits the responses that match no rule. Reclassifying one counts as a retry.
@@ -326,7 +329,7 @@ func newWorld(b *bounds) *world {
 
 func (w *world) env() saga.Env {
 	env := saga.Env{Now: w.now, OnHold: func(*saga.Step) bool { return w.onHold }, Paused: func(string) bool { return w.paused }}
-	env.Credential = w.credential()
+	env.Connection = w.connection()
 	env.Restoring = w.restoring
 	return env
 }

@@ -21,7 +21,8 @@ var irrelevantKeys = map[string][]string{
 		".body", ".content_type", ".form", ".form_lists", ".headers", ".method", ".query", ".read_only",
 		"destination.auth", "destination.proxy", "destination.tls",
 	},
-	"says where a value is in a response": {".payload_id", ".record"},
+	"applies to a change of credential, which only the checkout plays": {".across_credentials"},
+	"says where a value is in a response":                              {".payload_id", ".record"},
 	"gives an outcome that the APIs also cause without a rule": {
 		".result.misconfigured", ".result.not_found", ".result.retry", ".result.unknown",
 	},

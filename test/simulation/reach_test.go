@@ -16,7 +16,8 @@ import (
 // unreached says why the simulation never shows a status, reason code or action.
 var unreached = map[string]string{
 	"code history_lost":       "needs a recovery",
-	"code credential_changed": "needs a replay",
+	"code credential_changed": "only the checkout changes a connection",
+	"code address_changed":    "only the checkout changes a connection",
 	"code erased":             "needs an erasure",
 	"code unreadable_event":   "events are not decoded",
 	"code no_encryption_key":  "the keys never change",

@@ -22,7 +22,7 @@ destination: %s
 aggregate: %s
 on: %s
 base_url: http://%s
-idempotent: true # the API applies each Idempotency-Key only once
+idempotent: true # the API applies each Idempotency-Key only once, and keeps it for 24 hours
 # If your API reads the key from another header, name it, or a retry can take effect twice:
 # headers: { PayPal-Request-Id: "{{ key }}" }
 request:

@@ -10,7 +10,7 @@ input:
   currency: "{{ event.currency.lowerAscii() }}"
   paymentMethod: "{{ event.metadata.stripePaymentMethod }}"
   customer: "{{ event.metadata.?stripeCustomer }}"
-idempotent: { window: 24h, same_response: true }
+idempotent: { window: 24h, same_response: true, across_credentials: true }
 poll: true
 callback: { id: response.id } # a webhook that you forward makes Ebb poll at once
 # The customer has 30 minutes for 3-D Secure. Ebb then aborts the payment and compensates the order.

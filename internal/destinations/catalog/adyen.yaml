@@ -11,7 +11,7 @@ on: OrderCreated
 labels: { do: charge, undo: reversal, effect: charged }
 base_url: "${env:ADYEN_URL}"
 auth: { header: { name: X-API-Key, value: "${env:ADYEN_API_KEY}" } }
-idempotent: { window: 168h, same_response: true }
+idempotent: { window: 168h, same_response: true, across_credentials: true }
 redact: { body: $..additionalData }
 when: event.totalAmount > 0
 request:

@@ -7,7 +7,7 @@ destination: sqs
 on: OrderCreated
 base_url: "${env:SQS_URL}"
 auth: { aws: { region: "${env:AWS_REGION}", service: sqs } }
-idempotent: { window: 5m } # only FIFO queues deduplicate
+idempotent: { window: 5m, across_credentials: true } # only FIFO queues deduplicate
 request:
   content_type: application/x-amz-json-1.0
   headers: { X-Amz-Target: AmazonSQS.SendMessage }

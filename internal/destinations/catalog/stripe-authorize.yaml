@@ -8,7 +8,7 @@ labels: { do: authorization, undo: release, effect: authorized }
 base_url: "${env:STRIPE_URL}"
 auth: { bearer: "${env:STRIPE_KEY}" }
 headers: { Stripe-Version: 2026-08-26.dahlia }
-idempotent: { window: 24h, same_response: true }
+idempotent: { window: 24h, same_response: true, across_credentials: true }
 redact: { body: [$..client_secret, $..billing_details] }
 # How long the customer has to finish paying. Ebb then aborts the payment and compensates the order.
 # To have an operator decide instead, remove on_timeout.

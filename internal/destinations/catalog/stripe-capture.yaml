@@ -22,7 +22,7 @@ on_rejected: compensate
 base_url: "${env:STRIPE_URL}"
 auth: { bearer: "${env:STRIPE_KEY}" }
 headers: { Stripe-Version: 2026-08-26.dahlia }
-idempotent: { window: 24h, same_response: true }
+idempotent: { window: 24h, same_response: true, across_credentials: true }
 redact: { body: [$..client_secret, $..billing_details] }
 # A free order has no authorization. Any other order without one parks, because it has not been paid.
 # Only totalAmount tells the two apart, so include it in a later event if orders can be free. Do not test

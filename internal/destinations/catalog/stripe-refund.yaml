@@ -17,7 +17,7 @@ on_rejected: park # the customer is still owed the money
 base_url: "${env:STRIPE_URL}"
 auth: { bearer: "${env:STRIPE_KEY}" }
 headers: { Stripe-Version: 2026-08-26.dahlia }
-idempotent: { window: 24h, same_response: true }
+idempotent: { window: 24h, same_response: true, across_credentials: true }
 when: event.refundAmount != 0
 request:
   url: /v1/refunds

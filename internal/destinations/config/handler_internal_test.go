@@ -31,12 +31,13 @@ const everyHandlerKey = `{
 	"timeout": "5s", "concurrency": 2, "rate_limit": {"per_second": 5, "burst": 3},
 	"breaker": {"after": 7, "probe": "2s", "probe_max": "1m"},
 	"retry": {"max_attempts": 7, "max_elapsed": "1h", "base": "1s", "max": "1m", "retry_after": {"cap": "1m"}},
-	"idempotent": {"same_response": true, "window": "2h"}, "find": {"consistency_delay": "5s"},
+	"idempotent": {"same_response": true, "window": "2h", "across_credentials": true}, "find": {"consistency_delay": "5s"},
 	"poll": true, "abort": true, "pending_timeout": "10m", %s,
 	"callback": {"id": "response.id", "payload_id": "response.ref", "record": "response.data", "result": [{"succeeded": "response.ok"}]},
 	"delay": "1m", "pivot": true, "compensation_hold": {"count": 3},
 	"undo": {
-		"by_key": true, "poll": true, "find": {"consistency_delay": "5s"}, "idempotent": {"same_response": true, "window": "3h"},
+		"by_key": true, "poll": true, "find": {"consistency_delay": "5s"},
+		"idempotent": {"same_response": true, "window": "3h", "across_credentials": true},
 		"callback": {"id": "response.id", "payload_id": "response.ref", "record": "response.data", "result": [{"succeeded": "response.ok"}]}
 	}
 }`

@@ -266,6 +266,7 @@ func (p *fileParser) idempotent(root *yamlfile.Node) {
 	policy := p.keyPolicy(n, "idempotent")
 	r.Idempotency = policy.Idempotency
 	r.Window = policy.Window
+	r.KeysAcrossCredentials = policy.AcrossCredentials
 	// The default needs no warning: an in-doubt call is never resent blindly after the window.
 	if r.Window > 0 && r.MaxElapsed > r.Window && root.Get("retry").Get("max_elapsed") != nil {
 		p.warn(n.Pos, fmt.Sprintf("retry.max_elapsed of %s is longer than the idempotency window of %s", r.MaxElapsed, r.Window),
@@ -300,14 +301,15 @@ func (p *fileParser) keyPolicy(n *yamlfile.Node, keyPath string) saga.KeyPolicy 
 		}
 	case n.Kind == yamlfile.Map && len(n.Pairs) > 0:
 		policy.Idempotency = saga.Idempotent
-		m := p.Fields(n, keyPath, "same_response", "window")
+		m := p.Fields(n, keyPath, "same_response", "window", "across_credentials")
 		if p.Boolean(m.Get("same_response"), keyPath+".same_response") {
 			policy.Idempotency = saga.SameResponse
 		}
-		policy.Window = p.Duration(m.Get("window"), keyPath+".window", 0, time.Second, 365*24*time.Hour)
+		policy.Window = p.DurationOrForever(m.Get("window"), keyPath+".window", saga.Forever, time.Second, 365*24*time.Hour)
+		policy.AcrossCredentials = p.Boolean(m.Get("across_credentials"), keyPath+".across_credentials")
 	default:
 		p.Add(n.Pos, fmt.Sprintf("%s cannot be %s", keyPath, yamlfile.Describe(n)),
-			"allowed: true, false, { same_response: true }, { window: 24h }")
+			"allowed: true, false, { same_response: true }, { window: 6h }, { window: forever }")
 	}
 	return policy
 }

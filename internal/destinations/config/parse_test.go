@@ -178,7 +178,7 @@ func TestParseProblems(t *testing.T) {
 		},
 		"bad idempotent": {
 			"idempotent: true", "idempotent: sometimes",
-			`stock.yaml:4:13: idempotent cannot be "sometimes" (allowed: true, false, { same_response: true }, { window: 24h })`,
+			`stock.yaml:4:13: idempotent cannot be "sometimes" (allowed: true, false, { same_response: true }, { window: 6h }, { window: forever })`,
 		},
 		"max below base": {
 			"idempotent: true", "retry: { base: 5s, max: 1s }",

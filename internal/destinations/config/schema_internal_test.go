@@ -189,6 +189,8 @@ func scalarSchema(value string) schema {
 		limit, _ := strconv.Atoi(m[1])
 		fallback, _ := strconv.Atoi(m[2])
 		return schema{"type": "integer", "default": fallback, "minimum": 1, "maximum": limit}
+	case strings.HasSuffix(value, ", or `forever`"):
+		return anyOf(durationSchema, enum("forever"))
 	case strings.HasPrefix(value, "Duration"):
 		return durationSchema
 	case strings.HasPrefix(value, "Boolean"):

@@ -33,8 +33,12 @@ func TestUndo_Idempotent(t *testing.T) {
 		file []byte
 		want saga.KeyPolicy
 	}{
-		"inherited":  {twoRoutes(undoWith(""), undoWith("")), saga.KeyPolicy{Idempotency: saga.Idempotent, Window: 24 * time.Hour}},
-		"no window":  {twoRoutes(undoWith(", idempotent: true"), "none"), saga.KeyPolicy{Idempotency: saga.Idempotent}},
+		"inherited": {twoRoutes(undoWith(""), undoWith("")), saga.KeyPolicy{Idempotency: saga.Idempotent, Window: 24 * time.Hour}},
+		"no window": {twoRoutes(undoWith(", idempotent: true"), "none"), saga.KeyPolicy{Idempotency: saga.Idempotent}},
+		"forever": {
+			twoRoutes(undoWith(", idempotent: { window: forever, across_credentials: true }"), "none"),
+			saga.KeyPolicy{Idempotency: saga.Idempotent, Window: saga.Forever, AcrossCredentials: true},
+		},
 		"turned off": {twoRoutes(undoWith(", idempotent: false"), undoWith(", idempotent: false")), saga.KeyPolicy{}},
 		"Go handler": {
 			[]byte("destination: stock\non: OrderCreated\nhandler: go\nundo: { idempotent: { same_response: true } }\n"),

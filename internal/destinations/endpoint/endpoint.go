@@ -121,8 +121,8 @@ func (h *HTTP) Close() { h.sender.Close() }
 // Spec returns the latest spec.
 func (h *HTTP) Spec() *config.Spec { return h.cfg.Live }
 
-// Fingerprint identifies the credential that HTTP requests currently use.
-func (h *HTTP) Fingerprint() string { return h.sender.Fingerprint() }
+// Connection returns the connection that HTTP requests currently use.
+func (h *HTTP) Connection() saga.Connection { return h.sender.Connection() }
 
 // Prepare renders the request of a first attempt.
 func (h *HTTP) Prepare(ctx context.Context, c sagastore.Claimed, responses map[string]sagastore.Response) sagastore.Prepared {
@@ -221,7 +221,7 @@ func (h *HTTP) Attempt(ctx context.Context, c sagastore.Claimed) sagastore.Attem
 		return h.lookup(ctx, t)
 	}
 	x := h.send(ctx, config.CallKind(c.Dir, "request"), httpcall.Attempt{
-		Request: request, Key: c.Key, Traceparent: h.traceparent(c), Deadline: c.Deadline, Fingerprint: c.Credential,
+		Request: request, Key: c.Key, Traceparent: h.traceparent(c), Deadline: c.Deadline, Connection: c.Connection,
 		Classify: func(x httpcall.Exchange) saga.Result { return t.classify(x.Response, x.HasRetryAfter).Result },
 	})
 	return h.result(ctx, t, x)
@@ -357,7 +357,7 @@ func exchange(x httpcall.Exchange) sagastore.Exchange {
 }
 
 // claimOutdated reports whether the request was withheld because the deadline had passed or the
-// credential had changed since the claim.
+// connection had changed since the claim.
 func claimOutdated(x httpcall.Exchange) bool {
 	e, failed := errors.AsType[*httpcall.Error](x.Err)
 	return failed && !x.Sent && (e.Kind == httpcall.KindDeadline || e.Kind == httpcall.KindRotated)

@@ -126,7 +126,7 @@ func (h *HTTP) query(
 	}
 	out.Request.Header = append(out.Request.Header, render.Header{Name: "Cache-Control", Value: "no-cache"})
 	x := h.send(ctx, config.CallKind(t.Dir, purpose), httpcall.Attempt{
-		Request: out.Request, Key: scope.OwnKey, Traceparent: h.traceparent(t.Claimed), Deadline: t.Deadline,
+		Request: out.Request, Key: scope.OwnKey, Traceparent: h.traceparent(t.Claimed), Deadline: t.Deadline, Connection: t.Connection,
 	})
 	gone := x.Status == http.StatusNotFound || x.Status == http.StatusGone
 	a := answer{Exchange: x, fault: x.Outcome == saga.OutcomeNotSent || x.Outcome == saga.OutcomeMisconfigured && !gone || x.Status >= 500}

@@ -19,7 +19,7 @@ type Kind string
 const (
 	KindSetup      Kind = "" // invalid reference, URL or request; see Detail
 	KindDeadline   Kind = "deadline passed before the first byte; nothing was sent"
-	KindRotated    Kind = "credential changed before the first byte; nothing was sent"
+	KindRotated    Kind = "address or credential changed before the first byte; nothing was sent"
 	KindCanceled   Kind = "canceled" // by the caller's context
 	KindDNS        Kind = "failed to resolve host; check base_url and DNS"
 	KindConnect    Kind = "failed to connect; check that the destination is up and base_url is correct"

@@ -31,7 +31,7 @@ func (s *Sender) exchange(ctx context.Context, a Attempt, x *Exchange) *Error {
 	if err != nil {
 		return &Error{Kind: KindSetup, Detail: err.Error(), cause: err}
 	}
-	if a.Fingerprint != "" && a.Fingerprint != s.fingerprint(live) {
+	if a.Connection != (saga.Connection{}) && a.Connection != s.connection(live) {
 		return &Error{Kind: KindRotated}
 	}
 	ctx, cancel := context.WithTimeoutCause(ctx, s.cfg.Timeout, errAttemptTimeout)

@@ -77,7 +77,7 @@ type Sender struct {
 	cfg    Config
 	tokens *tokenCache
 
-	fingerprints fingerprintCache
+	address, credential fingerprintCache
 
 	mu         sync.Mutex
 	transports transports // zero until the first attempt
@@ -109,9 +109,8 @@ type Attempt struct {
 	// lease is the timeout plus a margin, a Deadline of the claim time plus that margin keeps the
 	// whole exchange within the lease.
 	Deadline time.Time
-	// Fingerprint, if set, is a result of [Sender.Fingerprint]. Nothing is sent if the credential has
-	// changed since.
-	Fingerprint string
+	// Connection, if set, is a result of [Sender.Connection]. Nothing is sent if it has changed since.
+	Connection saga.Connection
 	// Classify classifies a complete response, and may be called more than once. If nil, a 2xx
 	// succeeds and other statuses have their default meaning.
 	Classify func(Exchange) saga.Result

@@ -154,7 +154,7 @@ func stepActions(a *saga.Aggregate, env saga.Env, s *saga.Saga, t *saga.Step, la
 
 // mostUsefulFirst reorders the actions on a step, which are in the order of stepActions.
 func mostUsefulFirst(actions []AvailableAction, s *saga.Saga, t *saga.Step) []AvailableAction {
-	if t.HasRejectedResend() { // it would probably be rejected again
+	if t.HasRejectedResend() || t.Code.IsForConnection() { // it would probably stop again
 		actions = withLast(actions, Retry)
 	}
 	// A step can never be sent if its event is oversized or a response that it reads is missing.

@@ -177,6 +177,8 @@ func (x *explainer) compensation() AvailableAction {
 // question returns the question that decides between the options of a parked step.
 func (x *explainer) question(t sagastore.StepView) string {
 	switch {
+	case x.allows(t, Happened) && t.Code == saga.ReasonAddressChanged:
+		return "Did " + t.Dest + " process the " + x.callNoun(t) + " at its earlier address?"
 	case x.allows(t, Happened):
 		return "Did " + t.Dest + " process the " + x.callNoun(t) + "?"
 	case t.Code == saga.ReasonCanceledFirst:
@@ -199,7 +201,7 @@ func (x *explainer) condition(t sagastore.StepView, action Action) string {
 	case Happened:
 		return "it did"
 	case NotHappened:
-		return "it did not, and no longer can"
+		return "it did not, and no longer can" + orWrongAddress(t.Step)
 	case Rejected:
 		return t.Dest + " declined it"
 	case Manual:
@@ -219,8 +221,20 @@ func (x *explainer) condition(t sagastore.StepView, action Action) string {
 	}
 }
 
+// orWrongAddress returns the other case in which a step has had no effect, or "" if there is none.
+func orWrongAddress(t *saga.Step) string {
+	if t.Code != saga.ReasonAddressChanged {
+		return ""
+	}
+	return ", or the earlier address was wrong, such as that of a sandbox"
+}
+
 func (x *explainer) retryCondition(t sagastore.StepView) string {
 	switch {
+	case t.Code == saga.ReasonAddressChanged:
+		return "you have restored the earlier address"
+	case t.Code == saga.ReasonCredentialChanged:
+		return "you have restored the earlier credential"
 	case t.Pending():
 		return "the result may still arrive"
 	case x.allows(t, Happened):
@@ -291,7 +305,7 @@ func (x *explainer) groupAdvice(t sagastore.StepView) suggest.Fix {
 	case t.Pending() && x.allows(t, Rejected):
 		answers = append(answers, suggest.ResolveAll(group, suggest.Rejected).If(t.Dest+" declined all of them"))
 	case x.allows(t, NotHappened):
-		none := "you have checked each one, and " + t.Dest + " processed none"
+		none := "you have checked each one, and " + t.Dest + " processed none" + orWrongAddress(t.Step)
 		answers = append(answers, suggest.ResolveAll(group, suggest.NotHappened).If(none))
 	}
 	retry := next.Choice.Index(x.command(t, Retry))

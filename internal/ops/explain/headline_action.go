@@ -93,7 +93,7 @@ func (w stepWords) describe(action Action) (title, description string) {
 		return "Record the " + noun + " as done", "Ebb continues without sending it again. First confirm that " + name + " processed it."
 	case NotHappened:
 		return "Record the " + noun + " as not processed",
-			w.afterNotHappened() + " First confirm that " + name + " has not processed it and no longer can."
+			w.afterNotHappened() + " First confirm that " + name + " has not processed it and no longer can" + orWrongAddress(w.step) + "."
 	case Rejected:
 		return "Record the " + noun + " as rejected", w.afterRejected() + " First confirm that " + name + " declined it."
 	case Manual:
@@ -139,6 +139,8 @@ func (w stepWords) retry() (title, description string) {
 	case t.Code == saga.ReasonDependencyGivenUp:
 		return "Send the " + w.noun() + " anyway",
 			"Ebb sends it although the call to " + t.CodeArg + " was given up. It stops again if it needs that call's response."
+	case t.Code.IsForConnection():
+		return title, "Restore the earlier address and credential, then retry. Otherwise, Ebb stops again."
 	case t.Code == saga.ReasonInvalidDelay:
 		return title, "Correct the delay in the destination file, then retry. Ebb then waits until the time in the event."
 	case t.Code == saga.ReasonConditionFalse:

@@ -145,7 +145,10 @@ func (f stepFacts) stopped() wording.Headline {
 	}
 	h := f.obstacle(code)
 	h.Title = titleUnknown
-	if f.AwaitsConfirmation() {
+	switch {
+	case f.AwaitsConfirmation() && code == saga.ReasonAddressChanged:
+		h.Detail = "The " + f.noun() + " succeeded at an earlier address, and Ebb resends it only if you confirm that the address was wrong"
+	case f.AwaitsConfirmation():
 		h.Detail = "The " + f.noun() + " succeeded earlier, and Ebb resends it only if you confirm that " + f.Dest + " does not have it"
 	}
 	return h
@@ -177,8 +180,10 @@ func (f stepFacts) obstacle(code saga.ReasonCode) wording.Headline {
 		return say("Result overdue", name+" did not report a result in time")
 	case saga.ReasonKeyExpired:
 		return say(title, name+" no longer remembers the idempotency key")
+	case saga.ReasonAddressChanged:
+		return say(title, name+" may not know the earlier request, because the address has changed")
 	case saga.ReasonCredentialChanged:
-		return say(title, name+" would not recognize the request, because the credential has changed")
+		return say(title, name+" may not know the earlier request, because the credential has changed")
 	case saga.ReasonWorkerCrashed:
 		return say(title, "Ebb crashed or froze "+strconv.Itoa(saga.MaxExpiredLeases)+" times while calling "+name)
 	case saga.ReasonHistoryLost:

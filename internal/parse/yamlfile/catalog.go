@@ -42,6 +42,13 @@ func (c *Catalog) value(keyPath, text string) {
 	}
 }
 
+// alternative records a word that a key accepts in place of its value.
+func (c *Catalog) alternative(keyPath, word string) {
+	if c != nil {
+		c.Values[keyPath] += ", or `" + word + "`"
+	}
+}
+
 func (c *Catalog) duration(keyPath string, fallback, low, high time.Duration) {
 	if c != nil {
 		text := fmt.Sprintf("Duration from %s to %s", FormatDuration(low), FormatDuration(high))

@@ -171,6 +171,16 @@ func (r *Reader) Duration(n *Node, keyPath string, fallback, low, high time.Dura
 	return value
 }
 
+// DurationOrForever is like Duration with a zero fallback, but returns forever for the word "forever".
+func (r *Reader) DurationOrForever(n *Node, keyPath string, forever, low, high time.Duration) time.Duration {
+	if n != nil && n.Text == "forever" {
+		return forever
+	}
+	value := r.Duration(n, keyPath, 0, low, high)
+	r.Catalog.alternative(keyPath, "forever")
+	return value
+}
+
 func (n *Node) asDuration() (value time.Duration, ok bool) {
 	value, err := timetext.ParseDuration(n.Text)
 	return value, err == nil && n.Kind == String

@@ -38,8 +38,8 @@ type ClaimRequest struct {
 	Lease time.Duration
 	// LookupLease, if longer than the regular lease, replaces it for lookups.
 	LookupLease time.Duration
-	// Credential is a fingerprint of the credential that the calls will use. See saga.Env.
-	Credential string
+	// Connection is that which the calls will use.
+	Connection saga.Connection
 	// Prepare renders the request for a step's first attempt from the event and the responses to
 	// the steps that it depends on, keyed by destination. It runs with the aggregate locked, so it
 	// must be fast and must not block on other systems.
@@ -101,8 +101,8 @@ type Claimed struct {
 	Redo *UndoNotice
 	// UndoReason is set for an undo or an abort.
 	UndoReason saga.UndoReason
-	// Credential is the ClaimRequest's. The request must not be sent with another credential.
-	Credential string
+	// Connection is the ClaimRequest's. Neither the request nor a lookup may use another one.
+	Connection saga.Connection
 	// Stored refers to the step's pending or provisional response. See Steps.StoredResponse.
 	Stored saga.StoredResponse
 	// Deadline is the monotonic time by which the first byte must be sent. It is set by the process
@@ -330,7 +330,7 @@ func (u *unitOfWork) claim(ctx context.Context, req ClaimRequest, c candidate, m
 	}
 	timeErr := setMissingNotBefore(l.agg, c.saga, t, m)
 	env := u.env
-	env.Credential = req.Credential
+	env.Connection = req.Connection
 	lease := env.Now.Add(req.leaseFor(env, t))
 	epoch, err := l.agg.Claim(env, c.saga, req.Destination, req.Direction, req.Worker, lease)
 	isEarly := errors.Is(err, saga.ErrEarly)
@@ -380,7 +380,7 @@ func (u *unitOfWork) describeClaim(req ClaimRequest, k Key, s *saga.Saga, t *sag
 		Key: secret.Key(s.ID, t.Dest, t.Dir, number), UndoKey: secret.Key(s.ID, t.Dest, saga.Undo, m.undos+1),
 		LookingUp: t.LookingUp, SinceSent: u.env.Now.Sub(t.SentUntil), SpecVersion: t.SpecVersion,
 		EventType: s.EventType, EventBody: m.body, EventTime: m.at, TraceParent: m.traceparent, Stored: t.Response,
-		Credential: req.Credential, Successor: u.store.catalog.successor(t.Dest),
+		Connection: req.Connection, Successor: u.store.catalog.successor(t.Dest),
 		Aborting: s.NextIsAbort(t), Redo: redoNotice(s, t), UndoReason: s.UndoReasonFor(t),
 	}
 }

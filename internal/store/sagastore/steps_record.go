@@ -140,15 +140,18 @@ func (u *unitOfWork) record(m *AttemptResult) error {
 	return err
 }
 
-// describedResult returns m.Result with the status and the API's own error of an unsuccessful response.
+// describedResult returns m.Result with the status of a complete response, and the API's own error of an unsuccessful one.
 // Reading them here, from what is stored, ensures that they are masked.
 func (m *AttemptResult) describedResult() saga.Result {
 	r := m.Result
 	incomplete := r.Code == saga.ReasonTimeout || r.Code == saga.ReasonConnectionClosed || r.Code == saga.ReasonBadResponse
-	if r.Outcome == saga.OutcomeSucceeded || r.Outcome == saga.OutcomePending || m.Exchange.Status == 0 || incomplete {
+	if m.Exchange.Status == 0 || incomplete {
 		return r
 	}
 	r.Status = m.Exchange.Status
+	if r.Outcome == saga.OutcomeSucceeded || r.Outcome == saga.OutcomePending {
+		return r
+	}
 	r.CodeArg = apierror.InResponse(m.Exchange.Status, m.Exchange.Body, m.EventBody, m.Content)
 	return r
 }

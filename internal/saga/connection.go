@@ -1,0 +1,120 @@
+package saga
+
+import "net/http"
+
+// A destination can only be trusted to know a call that was made over the same [Connection]. Another
+// address may be another region or a sandbox, and many APIs keep their idempotency keys separately
+// for each credential. So a change of connection has these consequences:
+//
+//   - A request in doubt is not resent. A lookup or an operator ends the doubt.
+//   - At another address, a lookup counts only if it finds the call. An undo is not looked up there,
+//     because its success often shows as an absence.
+//   - An undo by key is not sent, and an undo that finds nothing has not succeeded.
+//
+// A step that is not in doubt uses the new connection at once. Restoring the earlier connection
+// lifts all of these rules.
+
+// Connection identifies where a request goes, and as whom. Both fields are fingerprints. One that is
+// empty or [Unresolved] is unknown, and counts as unchanged.
+type Connection struct {
+	Address    string
+	Credential string
+}
+
+// Unresolved is the fingerprint of a value that the worker cannot read. Nothing is sent with it.
+const Unresolved = "unresolved"
+
+func isKnown(fingerprint string) bool { return fingerprint != "" && fingerprint != Unresolved }
+
+func differ(a, b string) bool { return isKnown(a) && isKnown(b) && a != b }
+
+// connection returns the connection of the attempts that are in doubt or in flight, or else of the
+// latest one.
+func (t *Step) connection() Connection {
+	return Connection{Address: t.Address, Credential: t.Credential}
+}
+
+// trackConnection records the connection that a claim would use.
+func (t *Step) trackConnection(c Connection) {
+	if !t.InDoubt() || !isKnown(t.Address) {
+		t.Address = c.Address
+	}
+	if !t.InDoubt() || !isKnown(t.Credential) {
+		t.Credential = c.Credential
+	}
+	t.AddressChanged = differ(t.Address, c.Address)
+	t.CredentialChanged = t.hasOtherCredential(c)
+}
+
+// hasOtherCredential reports whether the credential of c may hide the step's key.
+func (t *Step) hasOtherCredential(c Connection) bool {
+	return differ(t.Credential, c.Credential) && !t.Rules.KeyPolicy(t.Dir).AcrossCredentials
+}
+
+// connectionChanged reports whether the latest claim of a step in doubt had another connection than
+// its attempts.
+func (t *Step) connectionChanged() bool { return t.AddressChanged || t.CredentialChanged }
+
+// parkForConnection parks a due step whose next attempt would be unsafe or prove nothing, because
+// the connection has changed.
+func (s *Saga) parkForConnection(env Env, t *Step) (parked bool) {
+	sendsRequest := !t.NextIsLookup(env)
+	looksUpUndo := t.Dir == Undo && !t.Pending()
+	change, isElsewhere := s.changeSinceCall(t)
+	switch {
+	case t.AddressChanged && (sendsRequest || looksUpUndo):
+		t.park(ReasonAddressChanged, "not resent, because the address has changed since the request was sent")
+	case t.CredentialChanged && sendsRequest:
+		t.park(ReasonCredentialChanged, "not resent, because the credential has changed since the request was sent and there is no lookup")
+	case isElsewhere && sendsRequest && s.Step(t.Dest, Do).UndoByKey:
+		t.park(change.code, "not undone by key, because the "+change.part+" has changed since the call was sent")
+	default:
+		return false
+	}
+	return true
+}
+
+// connectionChange names the part of a [Connection] that has changed.
+type connectionChange struct {
+	code ReasonCode
+	part string
+}
+
+// changeSinceCall reports how the connection of t differs from that of the call which it undoes. It
+// returns false for a do step.
+func (s *Saga) changeSinceCall(t *Step) (change connectionChange, changed bool) {
+	if t.Dir != Undo {
+		return connectionChange{}, false
+	}
+	call := s.Step(t.Dest, Do)
+	switch {
+	case differ(call.Address, t.Address):
+		return connectionChange{ReasonAddressChanged, "address"}, true
+	case call.hasOtherCredential(t.connection()):
+		return connectionChange{ReasonCredentialChanged, "credential"}, true
+	}
+	return connectionChange{}, false
+}
+
+// distrustAbsence returns the result to apply in place of r. A file may count "no such booking" as a
+// rejected call or a successful undo, but over another connection that is said of every booking.
+func (s *Saga) distrustAbsence(t *Step, r Result) Result {
+	if r.Status != http.StatusNotFound && r.Status != http.StatusGone {
+		return r
+	}
+	change, isElsewhere := s.changeSinceCall(t)
+	switch {
+	case r.Outcome == OutcomeRejected && t.LookingUp && t.AddressChanged:
+		r.Outcome = OutcomeNotFound
+	case r.Outcome == OutcomeSucceeded && isElsewhere:
+		r.Outcome = OutcomeParked
+		r.Code = change.code
+		r.Reason = "found nothing to undo, but the " + change.part + " has changed since the call was sent"
+	}
+	return r
+}
+
+// IsForConnection reports whether the code parks a step because its [Connection] has changed.
+func (c ReasonCode) IsForConnection() bool {
+	return c == ReasonAddressChanged || c == ReasonCredentialChanged
+}

@@ -1,0 +1,160 @@
+package saga_test
+
+import (
+	"net/http"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/ebbline/ebb/internal/saga"
+)
+
+var (
+	firstConnection = saga.Connection{Address: "eu", Credential: "old"}
+	otherAddress    = saga.Connection{Address: "us", Credential: "old"}
+	otherCredential = saga.Connection{Address: "eu", Credential: "new"}
+)
+
+// chargeOverTime drives the only call of an order. Each attempt happens an hour after the last.
+type chargeOverTime struct {
+	*testing.T
+	agg *saga.Aggregate
+	env saga.Env
+}
+
+// startCharge returns an order whose charge was sent over firstConnection, and had the given outcome.
+func startCharge(t *testing.T, rules saga.Rules, outcome saga.Outcome) *chargeOverTime {
+	a, _ := newCharge(rules)
+	c := &chargeOverTime{T: t, agg: a, env: saga.Env{Now: early}}
+	require.True(t, c.attempt(saga.Do, firstConnection, saga.Result{Outcome: outcome, UndoMode: saga.UndoPinned}))
+	return c
+}
+
+func (c *chargeOverTime) step(dir saga.Direction) *saga.Step {
+	return c.agg.Sagas[0].Step("charge", dir)
+}
+
+// attempt claims a step and records r. It reports whether the claim was granted.
+func (c *chargeOverTime) attempt(dir saga.Direction, over saga.Connection, r saga.Result) bool {
+	c.env.Now = c.env.Now.Add(time.Hour)
+	c.env.Connection = over
+	epoch, err := c.agg.Claim(c.env, eventID(0), "charge", dir, "w", c.env.Now.Add(time.Minute))
+	if err != nil {
+		require.ErrorIs(c, err, saga.ErrNotClaimable)
+		return false
+	}
+	require.NoError(c, c.agg.Record(c.env, eventID(0), "charge", dir, epoch, r))
+	return true
+}
+
+var succeeds = saga.Result{Outcome: saga.OutcomeSucceeded, Status: http.StatusOK, UndoMode: saga.UndoPinned}
+
+func TestG03_ResendNeedsSameConnection(t *testing.T) {
+	t.Parallel()
+	perCredential := saga.Rules{Idempotency: saga.Idempotent}
+	perAccount := saga.Rules{Idempotency: saga.Idempotent, KeysAcrossCredentials: true}
+	for name, tc := range map[string]struct {
+		rules    saga.Rules
+		over     saga.Connection
+		parkedAs saga.ReasonCode
+	}{
+		"unchanged":                       {perCredential, firstConnection, ""},
+		"unknown":                         {perCredential, saga.Connection{}, ""},
+		"unresolved":                      {perCredential, saga.Connection{Address: saga.Unresolved, Credential: saga.Unresolved}, ""},
+		"credential":                      {perCredential, otherCredential, saga.ReasonCredentialChanged},
+		"address":                         {perCredential, otherAddress, saga.ReasonAddressChanged},
+		"credential, keys of the account": {perAccount, otherCredential, ""},
+		"address, keys of the account":    {perAccount, otherAddress, saga.ReasonAddressChanged},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			c := startCharge(t, tc.rules, saga.OutcomeUnknown)
+			require.Equal(t, tc.parkedAs == "", c.attempt(saga.Do, tc.over, succeeds))
+			require.Equal(t, tc.parkedAs, c.step(saga.Do).Code)
+
+			withoutDoubt := startCharge(t, tc.rules, saga.OutcomeNotSent)
+			require.True(t, withoutDoubt.attempt(saga.Do, tc.over, succeeds), "a new call uses the new connection at once")
+		})
+	}
+}
+
+func TestG03_UnresolvedClaimKeepsEarlierConnection(t *testing.T) {
+	t.Parallel()
+	c := startCharge(t, saga.Rules{Idempotency: saga.Idempotent}, saga.OutcomeUnknown)
+	unresolved := saga.Connection{Address: saga.Unresolved, Credential: saga.Unresolved}
+	require.True(t, c.attempt(saga.Do, unresolved, saga.Result{Outcome: saga.OutcomeMisconfigured}))
+	require.False(t, c.attempt(saga.Do, otherCredential, succeeds))
+}
+
+func TestG03_RestoredConnectionAllowsResend(t *testing.T) {
+	t.Parallel()
+	c := startCharge(t, saga.Rules{Idempotency: saga.Idempotent}, saga.OutcomeUnknown)
+	for _, over := range []saga.Connection{otherAddress, otherCredential} {
+		require.False(t, c.attempt(saga.Do, over, succeeds))
+		require.NoError(t, c.agg.RetryAndPark(c.env, eventID(0), "charge", saga.Do))
+	}
+	require.True(t, c.attempt(saga.Do, firstConnection, succeeds))
+}
+
+func TestG03_KeysExpireAfterOneDayByDefault(t *testing.T) {
+	t.Parallel()
+	for window, isResent := range map[time.Duration]bool{0: false, saga.Forever: true} {
+		c := startCharge(t, saga.Rules{Idempotency: saga.Idempotent, Window: window}, saga.OutcomeUnknown)
+		c.env.Now = c.env.Now.Add(22 * time.Hour)
+		require.True(t, c.attempt(saga.Do, firstConnection, saga.Result{Outcome: saga.OutcomeUnknown}))
+		require.Equal(t, isResent, c.attempt(saga.Do, firstConnection, succeeds))
+	}
+}
+
+func TestG03_AbsenceAtNewAddressProvesNothing(t *testing.T) {
+	t.Parallel()
+	rules := saga.Rules{Idempotency: saga.Idempotent, Lookup: true, ConsistencyDelay: time.Minute}
+	for name, absence := range map[string]saga.Result{
+		"not found":              {Outcome: saga.OutcomeNotFound},
+		"not found, unproven":    {Outcome: saga.OutcomeNotFound, InDoubt: true},
+		"a 404 that is rejected": {Outcome: saga.OutcomeRejected, Status: http.StatusNotFound},
+	} {
+		c := startCharge(t, rules, saga.OutcomeUnknown)
+		require.True(t, c.attempt(saga.Do, otherAddress, absence), name)
+		require.Equal(t, saga.ReasonAddressChanged, c.step(saga.Do).Code, name)
+		require.True(t, c.step(saga.Do).InDoubt(), name)
+	}
+
+	c := startCharge(t, rules, saga.OutcomeUnknown)
+	require.True(t, c.attempt(saga.Do, otherCredential, saga.Result{Outcome: saga.OutcomeNotFound}))
+	require.False(t, c.step(saga.Do).InDoubt(), "at the same address, it ends the doubt")
+}
+
+func TestResend_ToNewAddressAwaitsConfirmation(t *testing.T) {
+	t.Parallel()
+	c := startCharge(t, saga.Rules{Idempotency: saga.Idempotent, Lookup: true}, saga.OutcomeSucceeded)
+	require.NoError(t, c.agg.Resend(c.env, eventID(0), "charge", saga.Do))
+	require.True(t, c.attempt(saga.Do, otherAddress, saga.Result{Outcome: saga.OutcomeNotFound}))
+	require.True(t, c.step(saga.Do).AwaitsConfirmation())
+
+	require.NoError(t, c.agg.ResolveNotHappened(c.env, eventID(0), "charge", saga.Do))
+	require.True(t, c.attempt(saga.Do, otherAddress, succeeds))
+	require.Equal(t, otherAddress.Address, c.step(saga.Do).Address)
+}
+
+func TestUndo_ThatFindsNothingNeedsSameConnection(t *testing.T) {
+	t.Parallel()
+	gone := saga.Result{Outcome: saga.OutcomeSucceeded, Status: http.StatusNotFound}
+	for name, tc := range map[string]struct {
+		over   saga.Connection
+		result saga.Result
+		want   saga.StepState
+	}{
+		"gone":                      {firstConnection, gone, saga.Succeeded},
+		"gone at another address":   {otherAddress, gone, saga.Parked},
+		"gone for another account":  {otherCredential, gone, saga.Parked},
+		"undone at another address": {otherAddress, succeeds, saga.Succeeded},
+	} {
+		c := startCharge(t, saga.Rules{Idempotency: saga.Idempotent}, saga.OutcomeSucceeded)
+		require.NoError(t, c.agg.Compensate(c.env, eventID(0), "canceled"))
+		c.agg.StartCompensation(c.env, eventID(0))
+		require.True(t, c.attempt(saga.Undo, tc.over, tc.result), name)
+		require.Equal(t, tc.want, c.step(saga.Undo).State, name)
+	}
+}
