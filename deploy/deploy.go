@@ -18,7 +18,7 @@ const (
 
 // Files holds the Compose stack and its monitoring, without the sample.
 //
-//go:embed compose/ebb.yml compose/handler.yml compose/callers.env compose/recover
+//go:embed compose/ebb.yml compose/handler.yml compose/callers.env compose/deploy compose/recover
 //go:embed compose/all.yml compose/relay.yml compose/users.yml
 //go:embed postgres/init.sh postgres/roles.psql prometheus/*.yml grafana
 var Files embed.FS

@@ -33,7 +33,8 @@ func (destinationAddCmd) Help() string {
 overwritten. --on applies only to the named template. A dependency that is added runs on the source's create event.
 The templates read the fields of an order; edit them for your own events.
 
-A running Ebb activates a file in its directory within seconds. To edit the file first, write it elsewhere with --dir.
+Under "ebb up", a file in this directory takes effect within seconds.
+To edit it first, write it elsewhere with --dir.
 
 Examples:
 

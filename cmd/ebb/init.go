@@ -71,11 +71,20 @@ func (c *initCmd) print(w io.Writer, result project.Initialized, handler *projec
 		printHandlerSteps(w, handler, c.Dir)
 	case c.Example:
 		printNext(w, "", "follow "+filepath.Join(c.Dir, "EXAMPLE.md"))
+	case slices.ContainsFunc(result.Kept, c.isReplacedByUpgrade):
+		printNext(w, "", "to upgrade, delete the kept files in "+deploy.Dir+"/ and "+jsonschema.Dir+"/, and run this command again; "+
+			"then run `deploy/compose/deploy`")
 	case image() == project.LocalImage:
-		printNext(w, "", "run `ebb up` in "+c.Dir+"; with Docker, first run `make image` in Ebb's repository; then run `docker compose up`")
+		printNext(w, "", "run `ebb up` in "+c.Dir+"; with Docker, first run `make image` in Ebb's repository; then run `deploy/compose/deploy`")
 	default:
-		printNext(w, "", "run `ebb up` in "+c.Dir+"; with Docker, run `docker compose up` instead")
+		printNext(w, "", "run `ebb up` in "+c.Dir+"; with Docker, run `deploy/compose/deploy` instead")
 	}
+}
+
+// isReplacedByUpgrade reports whether a path belongs to Ebb's release, and not to the user.
+func (c *initCmd) isReplacedByUpgrade(path string) bool {
+	isBelow := func(dir string) bool { return strings.HasPrefix(path, filepath.Join(c.Dir, dir)+"/") }
+	return isBelow(deploy.Dir) || isBelow(jsonschema.Dir)
 }
 
 // summarize replaces the files that users do not edit with their directories.

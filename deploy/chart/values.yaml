@@ -101,8 +101,8 @@ handlers: {}
 externalHandlers: []
 
 # The resources of each container. An entry with the name of a component overrides parts of the default. The components
-# are apply, cli, compensator, console, consumers, monitor and relay, and the Jobs migrate, check-sources,
-# check-destinations and verify.
+# are cli, compensator, console, consumers, monitor and relay, and the Jobs migrate, check-sources,
+# check-destinations, apply and verify.
 resources:
   default:
     requests: { cpu: 100m, memory: 128Mi }

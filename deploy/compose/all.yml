@@ -1,7 +1,6 @@
-# Runs Ebb as one process, without Kafka Connect or the watcher. Each `up` migrates the database, applies the
-# project's files and then starts the service `all`. See docs/guides/one-process.md.
+# Runs Ebb as one process, the service `all`, without Kafka Connect. See docs/guides/one-process.md.
 #
-#   docker compose --file docker-compose.yml --file deploy/compose/all.yml up --detach --wait
+#   COMPOSE_FILE=docker-compose.yml:deploy/compose/all.yml deploy/compose/deploy
 #
 # Do not combine it with relay.yml, scale.yml or secure.yml.
 
@@ -18,14 +17,12 @@ services:
 
   migrate:
     environment: { EBB_CONNECT_URL: "" }
-  # A faulty file fails `up`, and `docker compose logs apply` says why.
+  # This stays a job, even if an earlier file makes it a watcher.
   apply:
     command: [apply, --partitions=12, --by=docker compose up]
     environment: { EBB_CONNECT_URL: "" }
     restart: "no"
     healthcheck: { disable: true }
-    depends_on:
-      connect: { condition: service_healthy, required: false }
   all:
     profiles: !reset []
 

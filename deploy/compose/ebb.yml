@@ -1,6 +1,8 @@
 # Ebb with PostgreSQL, Kafka, Kafka Connect with Debezium, and a schema registry. The project's
 # docker-compose.yml includes this file, and its .env sets the passwords and any other variable. `ebb init`
 # copies the file from Ebb's release, so put changes in docker-compose.override.yml instead.
+#
+# Deploy with deploy/compose/deploy, which checks the project's files before it stops any container.
 
 # Docker keeps a container's entire log by default.
 x-logging: &logging
@@ -76,6 +78,11 @@ x-service: &service
 
 x-set-up: &set-up
   migrate: { condition: service_completed_successfully }
+
+# If the job fails, the service starts with the previous files, because Compose may already have stopped its old
+# container. `up --wait` fails all the same. Without such a dependent, it would fail even after a successful job.
+x-applied: &applied
+  apply: { condition: service_completed_successfully, required: false }
 
 services:
   postgres:
@@ -234,18 +241,17 @@ services:
       kafka: { condition: service_started }
       registry: { condition: service_started }
 
-  # Applies the files in sources/ and consumers/ whenever one is saved, and keeps the connectors in
-  # step. `ebb status` reports a file that is missing or cannot be applied. Only `ebb apply --prune`
-  # removes a source or destination.
+  # Applies the files in sources/ and consumers/ once per `up`. If that fails, `docker compose logs apply`
+  # says why. Only `ebb apply --prune` removes a source or destination.
   apply:
-    <<: *service
-    command: [apply, --watch, --partitions=12, --by=file watcher]
+    <<: *ebb
+    command: [apply, --partitions=12, --by=docker compose up]
     environment: *owner-env
     env_file: [*source-settings, *encryption-key]
     volumes: [*source-files, *destination-files, *source-secrets]
     depends_on:
       <<: *set-up
-      connect: { condition: service_healthy }
+      connect: { condition: service_healthy, required: false } # a stack may have no Kafka Connect
 
   # Streams Ebb's own outbox, and any source that Debezium cannot.
   relay:
@@ -268,7 +274,7 @@ services:
       EBB_DSN: postgres://console:${CONSOLE_DB_PASSWORD}@postgres:5432/ebb?sslmode=disable
     depends_on: *set-up
     ports: ["127.0.0.1:${CONSOLE_PORT:-8082}:8080"]
-  # Calls every registered destination, except those of Go handlers. To add one, save its file in consumers/.
+  # Calls every registered destination, except those of Go handlers. To add one, deploy its file in consumers/.
   consumers:
     <<: *service
     command: [run, consumer]
@@ -294,7 +300,7 @@ services:
     env_file: [*source-settings, *encryption-key]
     volumes: [*source-files, *destination-files, *source-secrets] # also for `docker compose exec monitor ebb check`
     depends_on:
-      apply: { condition: service_healthy }
+      <<: [*set-up, *applied]
 
   # Replaces the five services above if you add all.yml. It is defined here so that other files, such as
   # users.yml, can add to it whether or not it runs.
@@ -313,7 +319,7 @@ services:
     networks:
       default: { aliases: [console] } # your services reach the console at the same address either way
     depends_on:
-      apply: { condition: service_completed_successfully }
+      <<: [*set-up, *applied]
     ports: ["127.0.0.1:${CONSOLE_PORT:-8082}:8080"]
 
   # `docker compose --profile observability up --detach --wait`

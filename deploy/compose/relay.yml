@@ -9,10 +9,7 @@ services:
   connect:
     profiles: [debezium]
   migrate: *without-connect
-  apply:
-    <<: *without-connect
-    depends_on:
-      connect: { condition: service_healthy, required: false }
+  apply: *without-connect
   relay: *without-connect
   console: *without-connect
   consumers: *without-connect

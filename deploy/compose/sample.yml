@@ -12,8 +12,7 @@ x-container: &container
   cap_drop: [ALL]
   security_opt: ["no-new-privileges:true"]
 
-x-service: &service
-  <<: *container
+x-running: &running
   restart: unless-stopped
   stop_grace_period: 11m
   healthcheck:
@@ -23,6 +22,9 @@ x-service: &service
     retries: 3
     start_period: 240s
     start_interval: 500ms
+
+x-service: &service
+  <<: [*container, *running]
 
 x-env: &env
   EBB_NAMESPACE: ${EBB_NAMESPACE}
@@ -58,14 +60,18 @@ services:
     build:
       context: ../..
       args: { VERSION: "${VERSION:-}" }
+  # Unlike a project's job, this watcher applies each file as soon as it is saved.
   apply:
-    <<: *source-reader
+    <<: [*source-reader, *running]
+    command: [apply, --watch, --partitions=12, --by=file watcher]
     depends_on:
       producer-migrate: { condition: service_completed_successfully }
   relay:
     <<: *source-reader
   monitor:
     <<: *source-reader
+    depends_on:
+      apply: { condition: service_healthy, required: true }
   console:
     <<: *built-locally
   consumers:

@@ -1,7 +1,7 @@
 # Requires sign-in to the console and its API, for the users in secrets/users/users.yaml.
 # See docs/guides/access-control.md.
 #
-#   docker compose --file docker-compose.yml --file deploy/compose/users.yml up --detach --wait
+#   COMPOSE_FILE=docker-compose.yml:deploy/compose/users.yml deploy/compose/deploy
 
 x-sign-in: &sign-in
   environment:

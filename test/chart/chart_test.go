@@ -229,10 +229,35 @@ func TestJobs_HaveDeadlines(t *testing.T) {
 		}
 		return seconds
 	}
-	require.Equal(t, map[string]int64{"migrate": 840, "check-sources": 840, "check-destinations": 840, "verify": 840},
+	require.Equal(t, map[string]int64{"migrate": 840, "check-sources": 840, "check-destinations": 840, "apply": 840, "verify": 840},
 		deadlines(newProject(t).render(t)))
-	require.Equal(t, map[string]int64{"migrate": 1000000, "check-sources": 300, "check-destinations": 300, "verify": 300},
+	require.Equal(t, map[string]int64{"migrate": 1000000, "check-sources": 300, "check-destinations": 300, "apply": 300, "verify": 300},
 		deadlines(renderExtended(t)))
+}
+
+// A program that is replaced before the files are applied may write events that the old files get wrong.
+func TestJobs_ApplyTheCheckedFilesBeforeAnyPodChanges(t *testing.T) {
+	t.Parallel()
+	all := newProject(t).render(t, everything)
+	hooks := map[string]string{}
+	for _, object := range all {
+		if job, ok := object.(*batchv1.Job); ok {
+			hooks[job.Labels["app.kubernetes.io/component"]] = job.Annotations["helm.sh/hook"] + " " + job.Annotations["helm.sh/hook-weight"]
+		}
+	}
+	require.Equal(t, map[string]string{
+		"migrate":            "pre-install,pre-upgrade 1",
+		"check-sources":      "pre-install,pre-upgrade,pre-rollback 2",
+		"check-destinations": "pre-install,pre-upgrade,pre-rollback 2",
+		"apply":              "pre-install,pre-upgrade,pre-rollback 3",
+		"verify":             "post-install,post-upgrade,post-rollback 0",
+	}, hooks)
+
+	pods := all.pods()
+	require.Equal(t, pods["check-sources"].Spec.Volumes, pods["apply"].Spec.Volumes)
+	for component, pod := range pods {
+		require.NotContains(t, pod.Spec.Containers[0].Args, "--watch", component)
+	}
 }
 
 func TestRelay_HasAStandby(t *testing.T) {
@@ -271,7 +296,7 @@ func TestMonitoring_CoversEveryServiceOfThisNamespace(t *testing.T) {
 	require.Equal(t, "prometheus", monitor.Labels["release"])
 	selector, err := metav1.LabelSelectorAsSelector(&monitor.Spec.Selector)
 	require.NoError(t, err)
-	for _, component := range []string{"apply", "monitor", "relay", "console", "consumers", "compensator", "handler-invoices"} {
+	for _, component := range []string{"monitor", "relay", "console", "consumers", "compensator", "handler-invoices"} {
 		pod := all.pods()[component]
 		require.True(t, selector.Matches(labels.Set(pod.Labels)), component)
 		require.Equal(t, *monitor.Spec.PodMetricsEndpoints[0].Port, pod.Spec.Containers[0].Ports[0].Name, component)

@@ -38,16 +38,16 @@ func TestNotes_CountTheConnections(t *testing.T) {
 		row            string
 		total, setting int
 	}{
-		"defaults":        {nil, "consumers 4 x 11 = 44", 166, 200},
-		"replicas":        {[]string{"--set=compensator.replicas=5"}, "compensator 10 x 11 = 110", 232, 235},
-		"autoscaler":      {[]string{"--set=consumers.autoscaling.enabled=true"}, "consumers 12 x 11 = 132", 254, 257},
-		"handler":         {[]string{handler}, "handler-books 2 x 12 = 24", 190, 200},
-		"two of them":     {[]string{handler, "--set=handlers.books.replicas=2"}, "handler-books 4 x 12 = 48", 214, 217},
-		"stopped handler": {[]string{handler, "--set=handlers.books.replicas=0"}, "handler-books 0 x 12 = 0", 166, 200},
-		"every pool":      {[]string{"--set-string=env.EBB_POOL_SIZE=4"}, "relay 4 x 6 = 24", 134, 200},
-		"default pools":   {[]string{"--set-string=env.EBB_POOL_SIZE=0"}, "relay 4 x 4 = 16", 166, 200},
+		"defaults":        {nil, "consumers 4 x 11 = 44", 159, 200},
+		"replicas":        {[]string{"--set=compensator.replicas=5"}, "compensator 10 x 11 = 110", 225, 228},
+		"autoscaler":      {[]string{"--set=consumers.autoscaling.enabled=true"}, "consumers 12 x 11 = 132", 247, 250},
+		"handler":         {[]string{handler}, "handler-books 2 x 12 = 24", 183, 200},
+		"two of them":     {[]string{handler, "--set=handlers.books.replicas=2"}, "handler-books 4 x 12 = 48", 207, 210},
+		"stopped handler": {[]string{handler, "--set=handlers.books.replicas=0"}, "handler-books 0 x 12 = 0", 159, 200},
+		"every pool":      {[]string{"--set-string=env.EBB_POOL_SIZE=4"}, "relay 4 x 6 = 24", 127, 200},
+		"default pools":   {[]string{"--set-string=env.EBB_POOL_SIZE=0"}, "relay 4 x 4 = 16", 159, 200},
 		"handler's pool": {
-			[]string{handler, "--set-string=env.EBB_POOL_SIZE=4,handlers.books.env.EBB_POOL_SIZE=20"}, "handler-books 2 x 24 = 48", 182, 200,
+			[]string{handler, "--set-string=env.EBB_POOL_SIZE=4,handlers.books.env.EBB_POOL_SIZE=20"}, "handler-books 2 x 24 = 48", 175, 200,
 		},
 	} {
 		notes := p.notes(t, c.flags...)
@@ -79,7 +79,7 @@ func TestNotes_AgreeWithTheDocs(t *testing.T) {
 	reference := read(t, "../../docs/reference/configuration.md")
 	for component, service := range map[string]string{
 		"consumers": "`ebb run consumer`", "compensator": "`ebb run compensator`", "console": "`ebb run console`",
-		"relay": "`ebb run relay`", "monitor": "`ebb run monitor`", "apply": "`ebb apply --watch`",
+		"relay": "`ebb run relay`", "monitor": "`ebb run monitor`",
 		"handler-invoices": "A program with Go handlers", "cli": "A single command", "Jobs": "A single command",
 	} {
 		row := regexp.MustCompile(service + `[^|\n]* \| (\d+) \| (\d+)`).FindStringSubmatch(reference)

@@ -2,12 +2,15 @@ package docs
 
 import (
 	"fmt"
+	"io/fs"
 	"regexp"
 	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
 	"go.yaml.in/yaml/v3"
+
+	"github.com/ebbline/ebb/deploy"
 )
 
 type composeService struct {
@@ -107,4 +110,18 @@ func TestCompose_HandlersRunLikeTheConsumers(t *testing.T) {
 		return service
 	}
 	require.Equal(t, settings("deploy/compose/ebb.yml", "consumers"), settings("deploy/compose/handler.yml", "handler"))
+}
+
+// A watcher would apply files that are saved one by one, so only the repository's sample has one.
+func TestCompose_OnlyTheSampleWatchesFiles(t *testing.T) {
+	t.Parallel()
+	require.Contains(t, composeServices(t, "deploy/compose/sample.yml")["apply"].Command, "--watch")
+	files, err := fs.Glob(deploy.Files, "compose/*.yml")
+	require.NoError(t, err)
+	require.NotEmpty(t, files)
+	for _, file := range files {
+		for name, s := range composeServices(t, "deploy/"+file) {
+			require.NotContains(t, s.Command, "--watch", "%s: %s", file, name)
+		}
+	}
 }

@@ -251,8 +251,7 @@ func (p *project) reinstallWithoutHooks(t *testing.T) {
 	p.edit(t, valuesFile, "EBB_CONNECT_URL: http://connect.infrastructure:8083", "EBB_NAMESPACE: second")
 	p.addSource(t, "booking", "aggregate_id")
 
-	apply := guide(t, "Deploy with Argo CD or Flux", 1)[0] +
-		"kubectl -n ebb rollout status deployment -l app.kubernetes.io/instance=ebb --timeout=10m\n"
+	apply := guide(t, "Deploy with Argo CD or Flux", 1)[0]
 	p.run(t, apply)
 	p.awaitGreenStatus(t)
 	// The Jobs of the first version still exist, and cannot be changed.

@@ -25,7 +25,10 @@ func (p *project) currentRevision(t *testing.T) string {
 func (p *project) rejectMissingTable(t *testing.T) {
 	rollback := p.rollbackCommand(t)
 	p.write(t, "sources/missing.yaml", read(t, "testdata/source.yaml", "@SOURCE@", "missing", "@KEY@", "aggregate_id"))
+	const listTemplates = "kubectl -n ebb get deployments -o jsonpath='{.items[*].spec.template}'"
+	before := p.run(t, listTemplates)
 	p.requireFailure(t, helmCommand(t), "public.missing_outbox")
+	require.Equal(t, before, p.run(t, listTemplates))
 	p.placeOrders(t)
 	p.requireExactLedger(t)
 
@@ -65,16 +68,15 @@ func (p *project) addDestinationWithNewVariable(t *testing.T) {
 }
 
 func (p *project) uninstall(t *testing.T) {
-	steps := guide(t, "Uninstall", 4)
+	steps := guide(t, "Uninstall", 3)
 	p.run(t, "kubectl -n ebb rollout status deployment -l app.kubernetes.io/instance=ebb --timeout=10m")
 	p.awaitGreenStatus(t)
-	p.run(t, steps[0])
 	for _, source := range p.sources {
-		p.run(t, "SOURCE="+source+"\n"+steps[1])
+		p.run(t, "SOURCE="+source+"\n"+steps[0])
 	}
-	p.run(t, steps[2])
+	p.run(t, steps[1])
 	require.Empty(t, p.run(t, "kubectl -n ebb get deployments -o name"))
-	p.run(t, ebbSQL+strconv.Quote(strings.TrimSpace(steps[3])))
+	p.run(t, ebbSQL+strconv.Quote(strings.TrimSpace(steps[2])))
 
 	for _, server := range []string{shopSQL, ebbSQL} {
 		require.Empty(t, p.run(t, server+`"SELECT slot_name FROM pg_replication_slots"`))

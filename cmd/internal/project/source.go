@@ -111,7 +111,7 @@ func AddSource(ctx context.Context, installation provision.Config, opts SourceOp
 		out.Next = append(out.Next, passwordSteps(spec, installation.Namespace)...)
 	}
 	if installation.Store == nil {
-		out.Next = append(out.Next, "run `ebb up`, which applies the file; so does `docker compose up`; in other deployments, run `ebb apply`")
+		out.Next = append(out.Next, "run `ebb up`, which applies the file; so does `deploy/compose/deploy`; in other deployments, run `ebb apply`")
 		return out, checked.Err
 	}
 	if checked.Err != nil {
@@ -128,7 +128,7 @@ func AddSource(ctx context.Context, installation provision.Config, opts SourceOp
 	return out, nil
 }
 
-// isWatched reports whether a process applies each change to the files, as under `ebb up` and Docker Compose.
+// isWatched reports whether a process applies each change to the files, as under `ebb up`.
 func isWatched(ctx context.Context, installation provision.Config) (bool, error) {
 	if installation.Store == nil {
 		return false, nil

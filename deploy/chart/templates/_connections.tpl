@@ -15,8 +15,7 @@ stopping, but that pod keeps its connections until its calls have finished.
   (dict "name" "compensator" "pods" (mul 2 $values.compensator.replicas) "pool" 8 "additional" 3)
   (dict "name" "console" "pods" (mul 2 $values.console.replicas) "pool" 8 "additional" 3)
   (dict "name" "relay" "pods" (mul 2 (include "ebb.relayReplicas" .)) "pool" 2 "additional" 2)
-  (dict "name" "monitor" "pods" 1 "pool" 4 "additional" 10)
-  (dict "name" "apply" "pods" 1 "pool" 4 "additional" 6)
+  (dict "name" "monitor" "pods" 1 "pool" 4 "additional" 13)
 }}
 {{- range $name, $handler := $values.handlers }}
   {{- $pods := mul 2 (dig "replicas" 1 $handler) }}

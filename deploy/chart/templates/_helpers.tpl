@@ -95,10 +95,5 @@ data:
 {{- end }}
 {{- end }}
 
-{{/* ebb.applyArgs returns the arguments of `ebb apply` as JSON. It takes the root context. */}}
-{{- define "ebb.applyArgs" -}}
-{{- list "apply" (print "--partitions=" .Values.partitions) (print "--by=Helm release " .Release.Name) | toJson }}
-{{- end }}
-
 {{/* ebb.relayReplicas returns the number of the relay's pods. */}}
 {{- define "ebb.relayReplicas" }}2{{ end }}

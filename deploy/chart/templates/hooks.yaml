@@ -40,13 +40,21 @@
     ) }}
   {{- end }}
 
-  {{- /*
-  The watcher has usually applied the files by now. This fails the release if it could not, or if a destination then has
-  no consumer or Go handler that is ready.
-  */}}
+  {{- /* A program may write events that need the new files, so no pod is replaced before they are in effect. */}}
+  {{- $apply := list "apply" (print "--partitions=" .Values.partitions) (print "--by=Helm release " .Release.Name) }}
+  {{- include "ebb.job" (merge (dict
+    "component" "apply"
+    "args" $apply
+    "files" "check"
+    "events" $before
+    "weight" 3
+    "retries" 1
+  ) $owner) }}
+
+  {{- /* This fails the release if a destination has no consumer or Go handler that is ready. */}}
   {{- include "ebb.job" (merge (dict
     "component" "verify"
-    "args" (append (include "ebb.applyArgs" $ | fromJsonArray) "--wait=2m")
+    "args" (append $apply "--wait=2m")
     "files" "files"
     "events" "post-install,post-upgrade,post-rollback"
     "weight" 0

@@ -3,16 +3,7 @@
 
 {{- include "ebb.configMaps" (dict "root" $ "component" "files") }}
 
-{{- /* Applies the files, and keeps the connectors in step. Two watchers with different files would conflict. */}}
-{{- include "ebb.deployment" (merge (dict
-  "component" "apply"
-  "args" (append (include "ebb.applyArgs" $ | fromJsonArray) "--watch")
-  "files" "files"
-  "service" true
-  "single" true
-) $owner) }}
-
-{{- /* Checks the pipeline, recovers from failovers and deletes old data. */}}
+{{- /* Checks the pipeline, retries connectors, recovers from failovers and deletes old data. */}}
 {{- include "ebb.deployment" (merge (dict
   "component" "monitor"
   "args" (list "run" "monitor")

@@ -64,8 +64,8 @@
   {{- end }}
 {{- end }}
 
-{{- $components := list "apply" "cli" "compensator" "console" "consumers" "monitor" "relay" }}
-{{- $jobs := list "migrate" "check-sources" "check-destinations" "verify" }}
+{{- $components := list "cli" "compensator" "console" "consumers" "monitor" "relay" }}
+{{- $jobs := list "migrate" "check-sources" "check-destinations" "apply" "verify" }}
 {{- $components = concat $components $jobs }}
 {{- range $name, $_ := .Values.handlers }}
   {{- $components = append $components (print "handler-" $name) }}

@@ -314,7 +314,7 @@ func WithCompose() string { return "with Docker Compose, run `docker compose up 
 // SaveWithCompose returns how to give a variable to a Compose stack. file names an env file in the
 // project's secrets directory.
 func SaveWithCompose(file string) string {
-	return "with Docker Compose, save it in secrets/" + file + " and run `docker compose up --detach`"
+	return "with Docker Compose, save it in secrets/" + file + " and run `deploy/compose/deploy`"
 }
 
 // SetVariable returns the advice for an environment variable that Ebb's services lack. file is as for

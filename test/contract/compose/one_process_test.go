@@ -211,7 +211,7 @@ func TestOneProcess_Compose(t *testing.T) {
 	h.addHandler(t)
 	h.awaitSuccess(t, "ebb status")
 
-	h.testFaultyFile(t)
+	h.testFaultyDeployments(t)
 	h.requireSignIn(t)
 	h.testMetricsOfOneProcess(t)
 	h.testRestoreOfOneProcess(t)
@@ -226,21 +226,6 @@ func TestOneProcess_Compose(t *testing.T) {
 	h.awaitSuccess(t, "ebb status")
 }
 
-// testFaultyFile checks that a faulty file fails the deployment, and that the previous files keep running.
-func (h *hotel) testFaultyFile(t *testing.T) {
-	t.Helper()
-	h.writeFile(t, "consumers/faulty.yaml", faultyDestination)
-	out, err := h.try(t, "docker compose up --detach --wait")
-	require.Error(t, err, out)
-	require.Contains(t, h.run(t, "docker compose logs apply"), "faulty.yaml")
-	h.book(t, "beside-faulty")
-	h.awaitLedger(t, "beside-faulty", "/charge", "/reserve")
-
-	h.run(t, "rm consumers/faulty.yaml")
-	h.up(t)
-	h.awaitSuccess(t, "ebb status")
-}
-
 // requireSignIn adds users.yml, and checks it at the address that a project's services use for the console.
 func (h *hotel) requireSignIn(t *testing.T) {
 	t.Helper()
@@ -249,7 +234,7 @@ func (h *hotel) requireSignIn(t *testing.T) {
 		hash=$(openssl rand -hex 32)
 		echo "users: [{ name: ada, role: admin, token_sha256: '$hash' }]" >secrets/users/users.yaml`)
 	h.addFiles(t, "deploy/compose/users.yml")
-	h.up(t)
+	h.run(t, deployScript)
 	require.Equal(t, "401", h.consoleStatus(t))
 }
 
@@ -314,7 +299,7 @@ func (h *hotel) testMove(t *testing.T) {
 	h.run(t, useSettings+down)
 	h.book(t, "separate")
 	h.run(t, useSettings+replace)
-	require.Equal(t, "apply compensator console consumers handler-visas kafka monitor postgres registry relay\n",
+	require.Equal(t, "compensator console consumers handler-visas kafka monitor postgres registry relay\n",
 		h.run(t, useSettings+listRunning))
 	h.awaitLedger(t, "separate", "/charge", "/reserve")
 

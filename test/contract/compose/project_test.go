@@ -56,6 +56,9 @@ func TestProject(t *testing.T) {
 	h.awaitOutput(t, list, "booking/free", "Completed")
 	h.awaitOutput(t, list, "booking/full", "Undone")
 
+	h.testFaultyDeployments(t)
+	h.testChangedFile(t)
+	h.testFailedConnector(t)
 	h.addGuests(t)
 	h.run(t, "ebb admin connector restart --source booking")
 	require.Equal(t, "second\n", h.run(t, "echo second | { ebb saga list >/dev/null 2>&1; cat; }"), "a command must leave its input unread")
@@ -233,8 +236,7 @@ func (h *hotel) addHandler(t *testing.T) {
 		echo VISAS_KEY=s3cret >secrets/handlers/visas.env
 		echo '  - handlers/visas/compose.yml' >>docker-compose.yml`)
 	h.addFiles(t)
-	h.up(t)
-	h.run(t, "ebb apply")
+	h.run(t, deployScript)
 	h.registerGuest(t, "edsger")
 	h.awaitOutput(t, "ebb saga show guest/edsger", "visas", "Done")
 

@@ -1,0 +1,34 @@
+package main
+
+import (
+	"os"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/ebbline/ebb/deploy"
+)
+
+func TestInit_UpgradesTheDeploymentFiles(t *testing.T) {
+	const script = "deploy/compose/deploy"
+	t.Chdir(t.TempDir())
+	requireExit(t, exitOK, "init", ".")
+	require.NoError(t, os.Remove(script))
+	require.NoError(t, os.WriteFile(deploy.ComposeFile, []byte("services: { apply: { command: [apply, --watch] } }\n"), 0o600))
+	require.NoError(t, os.WriteFile("docker-compose.yml", []byte("# edited\n"), 0o600))
+
+	stdout, _ := requireExit(t, exitOK, "init", ".")
+	require.Contains(t, stdout, "kept "+deploy.ComposeFile)
+	require.Contains(t, stdout, "next: to upgrade, delete the kept files in deploy/")
+	info, err := os.Stat(script)
+	require.NoError(t, err)
+	require.EqualValues(t, 0o755, info.Mode().Perm())
+
+	require.NoError(t, os.Remove(deploy.ComposeFile))
+	stdout, _ = requireExit(t, exitOK, "init", ".")
+	require.NotContains(t, stdout, "to upgrade")
+	requireFileContains(t, "docker-compose.yml", "# edited")
+	stack, err := os.ReadFile(deploy.ComposeFile)
+	require.NoError(t, err)
+	require.NotContains(t, string(stack), "--watch")
+}
