@@ -60,7 +60,10 @@ func TestDeployGuide_PermissionsAdmitOnlyContainers(t *testing.T) {
 func TestDeployGuide_ComposeCommandsAreTested(t *testing.T) {
 	t.Parallel()
 	const page, dir = "docs/guides/deploy.md", "test/contract/compose"
-	tests := read(t, dir+"/stack_test.go") + read(t, dir+"/compose_test.go") + read(t, dir+"/overrides_test.go")
+	var tests string
+	for _, file := range []string{"stack_test.go", "compose_test.go", "deploy_test.go", "overrides_test.go"} {
+		tests += read(t, dir+"/"+file)
+	}
 	for line := range strings.Lines(sectionScript(t, page, "Enable TLS") + sectionScript(t, page, "Add replicas")) {
 		line = strings.TrimPrefix(strings.TrimSpace(line), "export COMPOSE_FILE=docker-compose.yml:")
 		requireContains(t, dir, tests, strconv.Quote(line))

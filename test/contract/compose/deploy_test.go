@@ -43,7 +43,7 @@ func (h *hotel) testFaultyDeployments(t *testing.T) {
 		require.Equal(t, registered, h.run(t, "ebb destination show rooms"))
 	}
 
-	// Only the job finds this fault. It would apply the change to the other source.
+	// Only the job finds this fault. It would apply the change to the other source, so revert that.
 	h.writeFile(t, "consumers/rooms.yaml", rooms)
 	h.requireFailedDeployment(t, "sources/faulty.yaml", missingTable, "public.outbxo")
 	require.Equal(t, containers, h.run(t, listContainers))
@@ -88,6 +88,12 @@ func (h *hotel) testChangedFile(t *testing.T) {
 	h.book(t, "deployed")
 	h.awaitLedger(t, "deployed", "/charge", "/hold")
 	require.Equal(t, services, h.run(t, listServices))
+}
+
+func (h *hotel) testReplicas(t *testing.T) {
+	t.Helper()
+	h.run(t, "deploy/compose/deploy --scale consumers=3")
+	require.Len(t, h.containers(t, "consumers"), 3)
 }
 
 // testFailedConnector checks that the monitor completes a deployment that has failed only because Kafka Connect was

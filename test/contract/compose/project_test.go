@@ -58,6 +58,7 @@ func TestProject(t *testing.T) {
 
 	h.testFaultyDeployments(t)
 	h.testChangedFile(t)
+	h.testReplicas(t)
 	h.testFailedConnector(t)
 	h.addGuests(t)
 	h.run(t, "ebb admin connector restart --source booking")
