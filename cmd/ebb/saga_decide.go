@@ -223,6 +223,8 @@ func withDecisionHint(err error, aggregate sagastore.Key) error {
 	switch {
 	case err == nil:
 		return nil
+	case errors.Is(err, resolve.ErrNotSuccess):
+		return cmderr.Usage(fmt.Errorf("%w; pass the right --response or --response-status, or record another result", err))
 	case errors.Is(err, resolve.ErrUnconfirmed):
 		return cmderr.Usage(fmt.Errorf("%w; pass it with --response FILE, or accept a manual undo with --without-response", err))
 	}

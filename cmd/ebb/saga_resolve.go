@@ -133,8 +133,8 @@ func (recordManualCmd) Help() string {
 effect, use "ebb saga record happened" instead. Both count the step as done, and Ebb does not send it. If the saga is undone,
 Ebb undoes a manual call like any other, so pass its response with --response.
 
-Unlike "happened", this says nothing about Ebb's own request. If that is in doubt, check it first: it may have taken effect
-too, and Ebb will not undo it. If it is pending, cancel it at the destination, and then run "ebb saga dismiss-conflict".
+Unlike "happened", this says nothing about Ebb's own request. If that is pending or in doubt, the order needs action until
+you have checked it. Cancel or reverse it at the destination if necessary, and then run "ebb saga dismiss-conflict".
 
 Example:
 

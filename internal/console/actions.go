@@ -55,6 +55,9 @@ func (c *Console) previewAction(w http.ResponseWriter, r *http.Request) error {
 	if errors.Is(err, resolve.ErrUnconfirmed) {
 		return &inputError{fmt.Errorf("%w; provide the response, or confirm that there is none (withoutResponse)", err)}
 	}
+	if errors.Is(err, resolve.ErrNotSuccess) {
+		return &inputError{fmt.Errorf("%w; correct the response or its status, or record another result", err)}
+	}
 	if isForm && errors.Is(err, sagastore.ErrForeignResponse) {
 		return &inputError{err} // the page for a conflict would suggest that the order has changed
 	}

@@ -6,8 +6,8 @@ import "errors"
 // that it has confirmed. Ebb cannot know which is right, so the step keeps its result and the saga
 // needs action.
 //
-// A step that is completed manually while its own request is pending has a conflict at once,
-// because Ebb no longer polls that request, and might never hear of its success.
+// A step that is completed manually while its own request is pending or in doubt has a conflict at
+// once, because Ebb no longer follows that request, and might never hear of its success.
 //
 // An operator then dismisses the conflict, or changes the step with AcceptSuccess or AcceptFailure.
 // A COMPLETED saga is RUNNING again once AcceptFailure has parked one of its steps.
@@ -198,13 +198,20 @@ func DescribeConflict(state StepState, manual bool, reported Outcome, success st
 	return "recorded as failed, now reported as " + success
 }
 
-// CompletedWhilePending reports whether an operator has completed the step manually while its own
-// request was pending, and has yet to dismiss the resulting conflict.
-func (t *Step) CompletedWhilePending() bool { return t.CompletedManually && t.LeftPending }
+// HasUnsettledRequest reports whether a request of the step may have taken effect, or still may. It
+// also applies to a step that was skipped. Nothing depends on a notice that is in doubt.
+func (t *Step) HasUnsettledRequest() bool {
+	wasSkippedInDoubt := t.EffectRemains && !t.EffectCertain
+	return t.Pending() || t.LeftPending || wasSkippedInDoubt || t.InDoubt() && !t.IsNotice()
+}
 
-// ReasonLeftPending describes the conflict of a step with [Step.CompletedWhilePending], until a
+// CompletedBesideOwnRequest reports whether an operator has completed the step manually while its own
+// request was pending or in doubt, and has yet to dismiss the resulting conflict.
+func (t *Step) CompletedBesideOwnRequest() bool { return t.CompletedManually && t.LeftPending }
+
+// ReasonOwnRequest describes the conflict of a step with [Step.CompletedBesideOwnRequest], until a
 // result is delivered.
-const ReasonLeftPending = "completed manually, but Ebb's own request is still pending and may also succeed"
+const ReasonOwnRequest = "completed manually, but Ebb's own request may have taken effect too, or still may"
 
 // describeConflict returns the part of the Attention of s that describes the open conflict of step
 // t.
@@ -219,8 +226,8 @@ func (s *Saga) describeConflict(env Env, t *Step) string {
 	switch {
 	case direction != "":
 		return text + " (" + direction + ")"
-	case t.CompletedWhilePending():
-		return name + ": " + ReasonLeftPending
+	case t.CompletedBesideOwnRequest():
+		return name + ": " + ReasonOwnRequest
 	}
 	return text
 }

@@ -37,33 +37,35 @@ func TestResolveManually_OpensConflictWhileOwnRequestIsPending(t *testing.T) {
 		"undo":                      {"pay", Undo, false},
 		"skipped undo":              {"pay", Undo, true},
 	} {
-		t.Run(name, func(t *testing.T) {
-			o := newShopOrder(t)
-			placed := o.write(Create, 1, c.dest)
-			ending := wording.Completed
-			if c.dir == Undo {
-				o.run(wording.Completed, "do pay")
-				o.Cancel(o.env, CancelLimit(2), "canceled")
-				o.StartCompensation(o.env, placed.ID)
-				ending = wording.Undone
-			}
-			o.answer(placed, c.dest, c.dir, OutcomePending)
-			if c.skips {
-				require.NoError(t, o.SkipStep(o.env, placed.ID, c.dest, c.dir, "by phone"))
-			}
+		for _, outcome := range []Outcome{OutcomePending, OutcomeUnknown} {
+			t.Run(name+", "+outcome.String(), func(t *testing.T) {
+				o := newShopOrder(t)
+				placed := o.write(Create, 1, c.dest)
+				ending := wording.Completed
+				if c.dir == Undo {
+					o.run(wording.Completed, "do pay")
+					o.Cancel(o.env, CancelLimit(2), "canceled")
+					o.StartCompensation(o.env, placed.ID)
+					ending = wording.Undone
+				}
+				o.answer(placed, c.dest, c.dir, outcome)
+				if c.skips {
+					require.NoError(t, o.SkipStep(o.env, placed.ID, c.dest, c.dir, "by phone"))
+				}
 
-			impact, err := o.ApplyWithImpact(o.env, func() error {
-				return o.ResolveManually(o.env, placed.ID, c.dest, c.dir, UndoPinned, "ticket 7")
+				impact, err := o.ApplyWithImpact(o.env, func() error {
+					return o.ResolveManually(o.env, placed.ID, c.dest, c.dir, UndoPinned, "ticket 7")
+				})
+				require.NoError(t, err)
+				require.Len(t, impact.Work, 1)
+				require.Equal(t, checkOwnRequest, impact.Work[0].Manual)
+				require.Contains(t, placed.Attention, ReasonOwnRequest)
+				o.run(wording.NeedsAction)
+
+				require.NoError(t, o.DismissConflict(o.env, placed.ID, c.dest, c.dir))
+				o.run(ending)
 			})
-			require.NoError(t, err)
-			require.Len(t, impact.Work, 1)
-			require.Equal(t, cancelOwnRequest, impact.Work[0].Manual)
-			require.Contains(t, placed.Attention, ReasonLeftPending)
-			o.run(wording.NeedsAction)
-
-			require.NoError(t, o.DismissConflict(o.env, placed.ID, c.dest, c.dir))
-			o.run(ending)
-		})
+		}
 	}
 }
 
@@ -76,4 +78,17 @@ func TestResolveManually_OpensNoConflictOnceOwnRequestHasEnded(t *testing.T) {
 	require.NoError(t, o.ResolveNotHappened(o.env, placed.ID, "pay", Do))
 	require.NoError(t, o.ResolveManually(o.env, placed.ID, "pay", Do, UndoPinned, "ticket 7"))
 	o.run(wording.Completed)
+}
+
+func TestSkipStep_ReportsCallInDoubtThatHasNoUndo(t *testing.T) {
+	t.Parallel()
+	o := newShopOrder(t)
+	placed := o.write(Create, 1, "void")
+	o.answer(placed, "void", Do, OutcomeUnknown)
+	require.NoError(t, o.SkipStep(o.env, placed.ID, "void", Do, "no answer"))
+	require.Equal(t, []string{"void"}, placed.RemainingEffects())
+	require.ErrorIs(t, o.ResolveNotNeeded(o.env, placed.ID, "void", Do), ErrEffectUnknown)
+
+	require.NoError(t, o.ResolveNotHappened(o.env, placed.ID, "void", Do))
+	require.Empty(t, placed.RemainingEffects())
 }

@@ -96,7 +96,7 @@
 //	                                                       Step.UndoneByRedo
 //
 //	Conflicts        A callback contradicts a final        Step.Conflict                conflict.go
-//	                 result, or a pending call is          Step.LeftPending
+//	                 result, or a call in doubt is         Step.LeftPending
 //	                 completed manually.
 //
 //	Lost history     A failover or a restore has lost      Saga.LostFrom, LostUntil     lost_history.go

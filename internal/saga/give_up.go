@@ -101,7 +101,7 @@ func (s *Saga) skipUndo(u *Step, reason string) {
 // skipCall skips a do step.
 func (a *Aggregate) skipCall(env Env, s *Saga, t *Step, reason string) {
 	givesUp := s.SkipGivesUp(t)
-	mayLeaveEffect := (t.InDoubt() || t.Conflict == ConflictOpen) && !t.Rules.UndoNone
+	mayLeaveEffect := (t.InDoubt() || t.Conflict == ConflictOpen) && !t.IsNotice()
 	t.finish(Skipped, "skipped")
 	t.setReason(reason)
 	t.EffectRemains = mayLeaveEffect
@@ -112,8 +112,7 @@ func (a *Aggregate) skipCall(env Env, s *Saga, t *Step, reason string) {
 }
 
 // MayHaveLeftEffect reports whether the finished step t may have an effect that Ebb has stopped
-// following, as after an operator has skipped it while it was in doubt or pending. It is false for a
-// call with `undo: none` that was skipped in doubt, because Ebb treats that call as not made.
+// following, as after an operator has skipped it while it was in doubt or pending.
 func (t *Step) MayHaveLeftEffect() bool { return t.EffectRemains || t.LeftPending }
 
 // SkipGivesUp reports whether skipping the unfinished step t would leave the saga without a call

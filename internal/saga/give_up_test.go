@@ -19,7 +19,7 @@ func TestSkipLeavesEffect(t *testing.T) {
 		"undo of a redo":            {Completed, Step{Dir: Undo, Rules: &Rules{}}, false},
 		"call without effect":       {Running, Step{Dir: Do, Rules: &Rules{}}, false},
 		"call in doubt":             {Running, Step{Dir: Do, Doubt: AttemptInDoubt, Rules: &Rules{}}, true},
-		"call in doubt, undo: none": {Running, Step{Dir: Do, Doubt: AttemptInDoubt, Rules: &Rules{UndoNone: true}}, false},
+		"call in doubt, undo: none": {Running, Step{Dir: Do, Doubt: AttemptInDoubt, Rules: &Rules{UndoNone: true}}, true},
 		"call with a late success":  {Running, Step{Dir: Do, Conflict: ConflictOpen, Rules: &Rules{}}, true},
 	} {
 		s := Saga{State: c.state, Steps: []*Step{{Dir: Do, State: Succeeded}}}

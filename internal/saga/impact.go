@@ -15,9 +15,6 @@ type Impact struct {
 	// Consequences lists what becomes of the calls that were already planned, in the order of their
 	// events. It assumes that the calls which are sent succeed.
 	Consequences []Consequence
-	// MayHaveSecondEffect reports whether the transition completes a step manually although its own
-	// request is in doubt.
-	MayHaveSecondEffect bool
 	// Fingerprint is equal for two transitions if they add the same work, settle the same attempts,
 	// and give up or force the same calls. It is empty if there are none of those. Unblocked undos
 	// do not count, because they were already decided and depend on the progress of other steps.
@@ -58,9 +55,9 @@ type Blocker struct {
 const ReasonDecisionRequired = "past its pivot: requires an operator decision"
 
 const (
-	notUndone        = "any effect remains and will not be undone"
-	undoRejected     = "the undo was rejected; retry it or complete it manually"
-	cancelOwnRequest = "Ebb's own request may still succeed; cancel it, and then dismiss the conflict"
+	notUndone       = "any effect remains and will not be undone"
+	undoRejected    = "the undo was rejected; retry it or complete it manually"
+	checkOwnRequest = "Ebb's own request may take effect too; check it, cancel or reverse it, and then dismiss the conflict"
 )
 
 // ApplyWithImpact calls transition, which must change only a, and returns its impact. To preview a
@@ -76,7 +73,7 @@ func (a *Aggregate) ApplyWithImpact(env Env, transition func() error) (Impact, e
 		known[w] = true
 	}
 	after, blockers := a.outlook(env)
-	impact := Impact{Consequences: a.consequencesSince(env, old), MayHaveSecondEffect: a.completesDoubtManually(old)}
+	impact := Impact{Consequences: a.consequencesSince(env, old)}
 	var added []Work
 	for _, w := range after {
 		if !known[w] {
@@ -123,8 +120,8 @@ func (a *Aggregate) outlook(env Env) (work []Work, blockers map[Work]Blocker) {
 			if t.EffectRemains {
 				work = append(work, Work{Saga: s.ID, Dest: t.Dest, Dir: t.Dir, Manual: notUndone, Compensating: !s.isForward()})
 			}
-			if t.CompletedWhilePending() {
-				work = append(work, Work{Saga: s.ID, Dest: t.Dest, Dir: t.Dir, Manual: cancelOwnRequest, Compensating: !s.isForward()})
+			if t.CompletedBesideOwnRequest() {
+				work = append(work, Work{Saga: s.ID, Dest: t.Dest, Dir: t.Dir, Manual: checkOwnRequest, Compensating: !s.isForward()})
 			}
 			if t.State.Terminal() || t.State == Parked && t.Dir == Do && s.isForward() {
 				continue
@@ -188,24 +185,6 @@ func (s *Saga) workOf(t *Step) Work {
 		w.Manual = t.Reason
 	}
 	return w
-}
-
-// completesDoubtManually reports whether a step that was in doubt in old has been completed manually
-// since. A pending request does not count, because it opens a conflict.
-func (a *Aggregate) completesDoubtManually(old *Aggregate) bool {
-	for _, s := range old.Sagas {
-		for _, was := range s.Steps {
-			wasInDoubt := was.InDoubt() || was.EffectRemains && was.Dir == Do
-			if !wasInDoubt {
-				continue
-			}
-			_, is := a.findStep(s.ID, was.Dest, was.Dir)
-			if is.CompletedManually && !is.CompletedWhilePending() {
-				return true
-			}
-		}
-	}
-	return false
 }
 
 // settledSince describes the steps whose outcome has been decided since old, each with the attempt

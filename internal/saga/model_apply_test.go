@@ -181,10 +181,11 @@ func (w *world) operate(m action) {
 	e := int(m.e)
 	d := int(m.d)
 	renews := m.kind == actNotHappened && renewsAtOnce(w.step(e, d, int(m.dir)))
-	wasPending := w.step(e, d, int(m.dir)).Pending()
+	before := w.step(e, d, int(m.dir))
+	wasUnsettled := before.Pending() || before.InDoubt() && !isNotice(before)
 	made := w.applyTransition(m, callNone)
-	if made && m.kind == actManual && wasPending && w.saga(e).Attention == "" {
-		w.violate("T3: nobody is asked to cancel the pending request of %s, which was completed manually", undoUnit{e, d})
+	if made && m.kind == actManual && wasUnsettled && w.saga(e).Attention == "" {
+		w.violate("T3: nobody is asked to check the own request of %s, which was completed manually", undoUnit{e, d})
 	}
 	switch {
 	case !made:
@@ -215,7 +216,7 @@ func (w *world) operate(m action) {
 // checkSkipReported checks that a step that was just skipped reports the effect that it leaves.
 func (w *world) checkSkipReported(e, d, dir int) {
 	t := w.step(e, d, dir)
-	standing := w.effect[e][d] == applied && w.undid[e][d] == 0 && w.undoMode(e, d) != saga.UndoNone
+	standing := w.effect[e][d] == applied && w.undid[e][d] == 0 && !isNotice(t)
 	abortedRedo := dir == undo && t.Seq == 0
 	if t.State == saga.Skipped && standing && !abortedRedo && !t.EffectRemains {
 		w.violate("G9: %s %s was skipped, and its remaining effect is not reported", undoUnit{e, d}, t.Dir)

@@ -57,6 +57,9 @@ func mutations() []mutation {
 		{"a call is undone by a key that is unknown", orders(oneStep, faults(1), undoByKey, rotates), []edit{
 			{"connection.go", "case isElsewhere && sendsRequest", "$0 && !MUTATED"},
 		}},
+		{"manual work drops a doubt", orders(oneStep, faults(1), resolutions(1)), []edit{
+			{"conflict.go", "t.InDoubt() && !t.IsNotice()", "$0 && !MUTATED"},
+		}},
 		{"a delay is ignored", orders(oneStep, delayed(0)), []edit{
 			{"claim.go", "t.NotBefore > env.Now", "$0 && !MUTATED"},
 		}},

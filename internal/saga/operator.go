@@ -131,9 +131,9 @@ func (a *Aggregate) ResolveHappened(env Env, id ID, dest string, dir Direction, 
 // Ebb. The reference identifies that work. The step must be next in order, because doing or undoing
 // it early could conflict with calls in flight.
 //
-// If the step's own request is pending, or was when it was skipped, ResolveManually opens a
-// conflict. For example, the customer may still confirm a payment that an operator has taken by
-// phone. The operator must cancel that request, and then dismiss the conflict.
+// If the step's own request is pending or in doubt, or was when it was skipped, ResolveManually opens
+// a conflict. For example, the customer may still confirm a payment that an operator has taken by
+// phone. The operator must check that request, end it if necessary, and then dismiss the conflict.
 func (a *Aggregate) ResolveManually(env Env, id ID, dest string, dir Direction, undoMode UndoMode, reference string) error {
 	s, t := a.findStep(id, dest, dir)
 	if t == nil {
@@ -149,12 +149,12 @@ func (a *Aggregate) ResolveManually(env Env, id ID, dest string, dir Direction, 
 		return ErrOutOfOrder
 	}
 
-	leavesPending := t.Pending() || t.LeftPending
+	leavesOwnRequest := t.HasUnsettledRequest()
 	if err := a.resolveHappened(env, s, t, undoMode, "completed manually: "+reference); err != nil {
 		return err
 	}
 	t.CompletedManually = true
-	if leavesPending {
+	if leavesOwnRequest {
 		t.LeftPending = true
 		t.Conflict = ConflictOpen
 	}

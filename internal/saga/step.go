@@ -145,7 +145,8 @@ type Step struct {
 	// so.
 	Conflict Conflict
 	// LeftPending marks a step that an operator has skipped or completed manually while its own
-	// request was pending. That request may still succeed.
+	// request was pending. That request may still succeed. It also marks a step that was completed
+	// manually while its request was in doubt.
 	LeftPending bool
 
 	// Lost history.

@@ -6,7 +6,6 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"net/http"
 	"slices"
 	"strings"
 
@@ -150,13 +149,12 @@ func (p *planner) judgeRows(ctx context.Context, reviser *endpoint.Reviser, call
 
 // judgeResponse returns the answer that a step has happened, or a refusal if body cannot stand in for its response.
 func (s *Sheet) judgeResponse(ctx context.Context, reviser *endpoint.Reviser, step sagastore.OpenStep, body string) (answer, error) {
-	response := sagastore.Response{Status: cmp.Or(s.Status, http.StatusOK), Body: []byte(body)}
-	review, err := reviser.ReviewResponse(ctx, step, response)
+	review, err := resolve.Request{Response: body, Status: s.Status}.ReviewResponse(ctx, reviser, step)
+	if errors.Is(err, resolve.ErrNotSuccess) {
+		return answer{refusal: err}, nil
+	}
 	if err != nil {
 		return answer{}, err
-	}
-	if body != "" && review.Contradicts {
-		return answer{refusal: fmt.Errorf("by the result rules, its response is not a success with status %d", response.Status)}, nil
 	}
 	if review.Missing != "" && !s.WithoutResponse {
 		return answer{refusal: fmt.Errorf("its response lacks %s", review.Missing)}, nil

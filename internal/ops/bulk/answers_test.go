@@ -216,6 +216,22 @@ func TestSheet_LeavesUnusableRowsInDoubt(t *testing.T) {
 	require.Equal(t, 4, plan.Items)
 }
 
+func TestResolve_RefusesWhatTheSheetRefuses(t *testing.T) {
+	t.Parallel()
+	b := setupCharges(t, 1)
+	const declined = `{"id":"ch_1","code":"ok","error":"expired_card"}`
+	for _, request := range []resolve.Request{
+		{Action: explain.Happened},
+		{Action: explain.Happened, WithoutResponse: true},
+		{Action: explain.Manual, Reference: "ticket 7"},
+	} {
+		request.Destination = "billing"
+		request.Response = declined
+		require.ErrorIs(t, resolve.Apply(t.Context(), b.store, eventID(1), request, by), resolve.ErrNotSuccess)
+	}
+	require.Equal(t, 1, b.count("SELECT count(*) FROM ebb.steps WHERE state = 'PARKED' AND doubt <> ''"))
+}
+
 func TestSheet_SaysNothingAboutLaterAttempts(t *testing.T) {
 	t.Parallel()
 	b := setupCharges(t, 3)

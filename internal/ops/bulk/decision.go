@@ -251,7 +251,7 @@ func (r *Runner) releaseResolutions(ctx context.Context, o operation) error {
 // refusalOf returns the reason if err means that an action does not apply to its item, and nil
 // otherwise. The reason omits err's context, so that items can be grouped by it.
 func refusalOf(err error) error {
-	if !IsRejected(err) && !IsNotFound(err) && !errors.Is(err, resolve.ErrUnconfirmed) {
+	if !IsRejected(err) && !IsNotFound(err) && !isAnyOf(err, resolve.ErrUnconfirmed, resolve.ErrNotSuccess) {
 		return nil
 	}
 	for errors.Unwrap(err) != nil {

@@ -115,9 +115,6 @@ func (p *planner) describeItem(r sagastore.Released) PlannedStep {
 	case p.resolves():
 		entry.Reason = "the call " + p.answerFor(r.SelectedStep).Verdict()
 	}
-	if r.Impact.MayHaveSecondEffect {
-		entry.Reason += "; Ebb's own request may have taken effect too, so check that first"
-	}
 	return entry
 }
 

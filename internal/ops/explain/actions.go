@@ -215,8 +215,9 @@ func ConflictActions(v sagastore.SagaView, t *saga.Step, c *sagastore.Conflict) 
 		add(AcceptConflict, title, description, suggest.AcceptConflict)
 	}
 	description := "Ebb keeps the recorded result. First reconcile the conflicting result with " + t.Dest + "."
-	if c == nil && t.CompletedWhilePending() {
-		description = "Ebb keeps the recorded result. First cancel Ebb's own request at " + t.Dest + ", or reverse it if it has succeeded."
+	if c == nil && t.CompletedBesideOwnRequest() {
+		description = "Ebb keeps the recorded result. First check Ebb's own request at " + t.Dest +
+			". Cancel it if it is open, or reverse it if it has succeeded."
 	}
 	add(DismissConflict, "Dismiss conflict", description, suggest.DismissConflict)
 	return actions

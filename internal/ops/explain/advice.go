@@ -108,14 +108,14 @@ func (x *explainer) protectsOwedCall() bool {
 
 // givenUpAdvice returns the advice for a call that its saga lacks.
 func (x *explainer) givenUpAdvice(t sagastore.StepView) suggest.Fix {
-	manual := x.command(t, Manual).If(x.condition(t, Manual))
-	if !t.EffectRemains {
-		notNeeded := x.command(t, NotNeeded).If(x.condition(t, NotNeeded))
-		return x.evidence().WithChoice(suggest.Ask(x.settledQuestion(t), manual, notNeeded))
+	if t.EffectRemains { // making the call by hand could make it twice
+		happened := x.command(t, Happened).If("it did")
+		notHappened := x.command(t, NotHappened).If("it did not, and no longer can")
+		return x.evidence().WithChoice(suggest.Ask("Did "+t.Dest+" process the "+x.callNoun(t)+" after all?", happened, notHappened))
 	}
-	happened := x.command(t, Happened).If(t.Dest + " processed it after all")
-	notHappened := x.command(t, NotHappened).If(t.Dest + " did not process it, and no longer can")
-	return x.evidence().WithChoice(suggest.Ask(x.settledQuestion(t), manual, happened, notHappened))
+	manual := x.command(t, Manual).If(x.condition(t, Manual))
+	notNeeded := x.command(t, NotNeeded).If(x.condition(t, NotNeeded))
+	return x.evidence().WithChoice(suggest.Ask(x.settledQuestion(t), manual, notNeeded))
 }
 
 // settledQuestion returns the question about a skipped step.

@@ -195,7 +195,7 @@ func TestAdvice_AsksToCancelThePendingRequestOfAManualCall(t *testing.T) {
 	require.NoError(t, o.aggregate.ResolveManually(testEnv, createID, "pay", saga.Do, saga.UndoPinned, "ticket 7"))
 
 	text, _ := o.explain()
-	require.Contains(t, text, "Conflicting result. Charge at pay: completed manually, but Ebb's own request is still pending")
+	require.Contains(t, text, "Conflicting result. Charge at pay: completed manually, but Ebb's own request may have taken effect too")
 	advice := advised(o.aggregate)[0].Next.Fix
 	require.NoError(t, suggesttest.Check(advice))
 	require.Equal(t, "Is Ebb's own request at pay still open or in effect?", advice.Choice.Question)

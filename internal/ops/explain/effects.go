@@ -49,7 +49,7 @@ func (all *Effects) add(v sagastore.SagaView, do sagastore.StepView) {
 	}
 	undone := e.Undo != nil && e.Undo.State == saga.Succeeded && !e.Undo.HasConflict()
 	switch {
-	case IsInEffect(do, v), do.CompletedWhilePending() && e.Undo == nil: // its record is the operator's, which is certain
+	case IsInEffect(do, v), do.CompletedBesideOwnRequest() && e.Undo == nil: // its record is the operator's, which is certain
 		all.Standing = append(all.Standing, e)
 	case undone:
 		all.Undone = append(all.Undone, e)

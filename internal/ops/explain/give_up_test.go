@@ -162,3 +162,16 @@ func TestOrderHeadline_FollowsStandingCreate(t *testing.T) {
 	sagas := headlines(nil, aggregateOf(createSaga(saga.Completed), createSaga(saga.Compensated)))
 	require.Equal(t, "Completed", OrderHeadline(sagas).Title)
 }
+
+func TestSkip_AsksAboutCallInDoubtBeforeManualWork(t *testing.T) {
+	t.Parallel()
+	o := newOrder(t, owed)
+	o.call(saga.Do, saga.Result{Outcome: saga.OutcomeUnknown})
+	require.NoError(t, o.aggregate.SkipStep(testEnv, createID, "pay", saga.Do, "no answer"))
+
+	text, _ := o.explain()
+	require.Contains(t, text, "pay may still be in effect")
+	advice := DecidingSaga(advised(o.aggregate)).Next.Fix
+	require.Equal(t, "Did pay process the charge after all?", advice.Choice.Question)
+	require.NotContains(t, advice.String(), "record manual")
+}

@@ -98,11 +98,8 @@ func (w stepWords) describe(action Action) (title, description string) {
 		return "Record the " + noun + " as rejected", w.afterRejected() + " First confirm that " + name + " declined it."
 	case Manual:
 		description = "If you did it at " + name + " yourself, Ebb counts it as done and does not send it."
-		switch {
-		case w.step.Pending() || w.step.LeftPending:
-			description += " Ebb's own request may still succeed, so you must then cancel it and dismiss the conflict."
-		case w.step.InDoubt() || w.step.Dir == saga.Do && w.step.EffectRemains:
-			description += " Ebb's own request may have taken effect too, and Ebb will not undo that. First check it at " + name + "."
+		if w.step.HasUnsettledRequest() {
+			description += " Ebb's own request may take effect too, so you must then check it at " + name + " and dismiss the conflict."
 		}
 		return "Record a manual " + noun, description
 	case NotNeeded:

@@ -71,7 +71,7 @@ func (f stepFacts) describeConflict() string {
 	}
 	direction := saga.DescribeConflict(f.State, f.CompletedManually, f.Reported, success)
 	if awaitsOwnRequest(f.StepView) {
-		return f.title("at "+f.Dest) + ": " + saga.ReasonLeftPending
+		return f.title("at "+f.Dest) + ": " + saga.ReasonOwnRequest
 	}
 	if direction == "" {
 		return f.Dest + " reported a result that contradicts the recorded one"
@@ -79,9 +79,9 @@ func (f stepFacts) describeConflict() string {
 	return f.title("at "+f.Dest) + ": " + direction
 }
 
-// awaitsOwnRequest reports whether a step's conflict is only that its pending request may still succeed.
+// awaitsOwnRequest reports whether a step's conflict is only that its own request may take effect too.
 func awaitsOwnRequest(t sagastore.StepView) bool {
-	return t.CompletedWhilePending() && t.Reported == 0
+	return t.CompletedBesideOwnRequest() && t.Reported == 0
 }
 
 func (f stepFacts) finished() (wording.Status, wording.Headline) {

@@ -55,6 +55,8 @@ func Recommend(v sagastore.SagaView, actions []AvailableAction) int {
 		return recommendForWholeEvent(v, actions)
 	case t.Next.Choice.IsZero(): // it is not its turn yet
 		return -1
+	case t.Lacking && t.EffectRemains && !t.HasConflict():
+		return onStep(Happened)
 	case t.Code == saga.ReasonMissingResponse, t.Lacking && !t.HasConflict():
 		return onStep(Manual)
 	}

@@ -20,12 +20,14 @@ import (
 	"github.com/ebbline/ebb/internal/wording/suggest"
 )
 
-// Errors returned by Apply. Nothing is changed in either case.
+// Errors returned by Apply. Nothing is changed in any of these cases.
 var (
 	ErrInvalid = errors.New("invalid request")
 	// ErrUnconfirmed means that the step could not be undone automatically afterward, and
 	// Request.WithoutResponse is not set.
 	ErrUnconfirmed = errors.New("nothing was changed: the undo request needs the destination's response, which is missing or unusable")
+	// ErrNotSuccess means that Request.Response contradicts the action.
+	ErrNotSuccess = errors.New("nothing was changed: by the result rules, the response is not a success")
 )
 
 // Request is an operator's decision.
@@ -132,7 +134,7 @@ func (r Request) Verdict() string {
 }
 
 // Apply applies the decision to the saga. Retries and cancels are handled by package bulk. Apply
-// may return ErrInvalid, ErrUnconfirmed or a saga store error.
+// may return ErrInvalid, ErrUnconfirmed, ErrNotSuccess or a saga store error.
 func Apply(ctx context.Context, store *sagastore.Store, id saga.ID, r Request, by sagastore.Action) error {
 	if err := r.Validate(); err != nil {
 		return err
@@ -198,7 +200,11 @@ func resolutionOf(ctx context.Context, store *sagastore.Store, step sagastore.Op
 	if r.Response == "" {
 		return withoutResponse, nil
 	}
-	response := sagastore.Response{Status: cmp.Or(r.Status, http.StatusOK), Body: []byte(r.Response)}
+	review, err := r.ReviewResponse(ctx, endpoint.NewReviser(endpoint.StoreOf(store)), step)
+	if err != nil {
+		return withoutResponse, err
+	}
+	response := r.response()
 	undoNeedsResponse := withoutResponse.UndoMode == saga.UndoBroken
 	if undoNeedsResponse && render.NewResponse(response.Status, nil, response.Body).HasBlankID() {
 		return withoutResponse, nil // the undo would find nothing, which can pass for "already undone"
@@ -207,11 +213,25 @@ func resolutionOf(ctx context.Context, store *sagastore.Store, step sagastore.Op
 	if err != nil {
 		return resolution, err
 	}
-	review, err := endpoint.NewReviser(endpoint.StoreOf(store)).ReviewResponse(ctx, step, response)
-	if err != nil {
-		return resolution, err
-	}
 	resolution.Identity = review.Identity
 	resolution.VendorID = review.VendorID
 	return resolution, nil
+}
+
+// ReviewResponse returns what the destination's files make of the request's response, if it is recorded as the success of a
+// step. It returns ErrNotSuccess if a result rule says otherwise, as for a declined card.
+func (r Request) ReviewResponse(ctx context.Context, reviser *endpoint.Reviser, step sagastore.OpenStep) (endpoint.Review, error) {
+	response := r.response()
+	review, err := reviser.ReviewResponse(ctx, step, response)
+	if err != nil {
+		return review, err
+	}
+	if r.Response != "" && review.Contradicts {
+		return review, fmt.Errorf("%w with status %d", ErrNotSuccess, response.Status)
+	}
+	return review, nil
+}
+
+func (r Request) response() sagastore.Response {
+	return sagastore.Response{Status: cmp.Or(r.Status, http.StatusOK), Body: []byte(r.Response)}
 }

@@ -253,7 +253,7 @@ func TestResolveManually_WarnsOfAPendingRetryAfterAnAcceptedFailure(t *testing.T
 
 	charged := Resolution{UndoMode: saga.UndoPinned, Undo: []byte("refund")}
 	require.NoError(t, b.Operator.ResolveManually(t.Context(), eventID(1), "pay", saga.Do, "invoice 7", charged, operatorKim))
-	require.Contains(t, b.saga(1).Attention, saga.ReasonLeftPending)
+	require.Contains(t, b.saga(1).Attention, saga.ReasonOwnRequest)
 }
 
 func TestDismissConflict_MutesOnlyItsPayload(t *testing.T) {
