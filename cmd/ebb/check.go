@@ -64,6 +64,9 @@ func (c *checkCmd) Run(e *env) error {
 		return cmderr.Usage(errors.New("--event-type, --from and --response require --event"))
 	}
 	checked, err := c.check(c.Paths)
+	if c.Deployment != "" && cmderr.Is[*yamlfile.Problems](err) {
+		checked, err = c.checkAgainstRegistered(e, err)
+	}
 	if c.Deployment != "" && errors.Is(err, apply.ErrNoFiles) {
 		return c.checkDeployment(e, checked)
 	}
@@ -85,7 +88,11 @@ func (c *checkCmd) Run(e *env) error {
 
 // check checks the given files and directories, or else the project.
 func (f dirFlags) check(paths []string) (apply.Checked, error) {
-	return apply.Check(apply.CheckConfig{Paths: paths, Sources: projectSources(f.Sources), Destinations: f.destinationDir()})
+	return apply.Check(f.checkConfig(paths))
+}
+
+func (f dirFlags) checkConfig(paths []string) apply.CheckConfig {
+	return apply.CheckConfig{Paths: paths, Sources: projectSources(f.Sources), Destinations: f.destinationDir()}
 }
 
 // caseFailures returns an error if a test case has failed.

@@ -31,6 +31,22 @@ func (c *checkCmd) checkDeployment(e *env, checked apply.Checked) error {
 	return deployment.CheckDestinations(e.ctx, files)
 }
 
+// checkAgainstRegistered checks files that have problems again, and accepts those that the installation already runs.
+// A release with stricter rules would otherwise fail the deployment that upgrades to it.
+func (c *checkCmd) checkAgainstRegistered(e *env, problems error) (apply.Checked, error) {
+	r, err := e.openReaderFromEnvironment()
+	if err != nil {
+		return apply.Checked{}, errors.Join(problems, err)
+	}
+	defer r.Close()
+	cfg := c.checkConfig(nil)
+	cfg.Registered, err = apply.ReadRegistered(e.ctx, r.Store)
+	if err != nil {
+		return apply.Checked{}, errors.Join(problems, err)
+	}
+	return apply.Check(cfg)
+}
+
 // openReaderFromEnvironment is like openReader. `ebb check` has no connection flags, because a command with those runs
 // inside the project's Compose stack.
 func (e *env) openReaderFromEnvironment() (*dial.Reader, error) {

@@ -71,14 +71,19 @@ func TestCheck_WarnsOnUnknownEventType(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
 	const result = "result: [{ succeeded: status == 200 }]\n"
-	text := "destination: x\non: OrderCreate\nbase_url: http://h\nidempotent: true\nrequest: { url: /a }\nundo: none\n" + result
-	require.NoError(t, os.WriteFile(filepath.Join(dir, "x.yaml"), []byte(text), 0o600))
+	misspelled := "destination: x\non: OrderCreate\nbase_url: http://h\nidempotent: true\nrequest: { url: /a }\nundo: none\n" + result
+	require.NoError(t, os.WriteFile(filepath.Join(dir, "x.yaml"), []byte(misspelled), 0o600))
 	status, _, stderr := ebb(t, "check", dir)
 	require.Equal(t, exitUsage, status, "`ebb up` rejects it")
 	require.Contains(t, stderr, "no destination subscribes to a create event: OrderCreated")
-	text = "destination: y\non: OrderCreated\nbase_url: http://h\nidempotent: true\nrequest: { url: /a }\nundo: none\n" + result
+	text := "destination: y\non: OrderCreated\nbase_url: http://h\nidempotent: true\nrequest: { url: /a }\nundo: none\n" + result
 	require.NoError(t, os.WriteFile(filepath.Join(dir, "y.yaml"), []byte(text), 0o600))
+	status, _, stderr = ebb(t, "check", dir)
+	require.Equal(t, exitUsage, status)
+	require.Regexp(t, `x.yaml:2:1: .* needs unique_by for OrderCreate, .*did you mean "OrderCreated"`, stderr)
+
+	require.NoError(t, os.WriteFile(filepath.Join(dir, "x.yaml"), []byte(misspelled+"on_rejected: ignore\n"), 0o600))
 	status, stdout, _ := ebb(t, "check", dir)
-	require.Equal(t, exitOK, status)
+	require.Equal(t, exitOK, status, "a notice needs no rule")
 	require.Contains(t, stdout, `x.yaml:2:1: unknown event type "OrderCreate" (did you mean "OrderCreated"?)`)
 }

@@ -53,8 +53,9 @@ Lists the event types of recent rows. Once the source has a destination, an even
 subscribes to its type, or you pass the type to --canceled-by or --ignore.
 
 Proposes unique_by, which recognizes an event that the service has written twice. Rows cannot prove such a rule, so
-verify each proposal, or choose the rule with --unique-by. Proposals for events other than creates and cancels are written
-as comments.
+verify each proposal, or choose the rule with --unique-by. An event other than a create or a cancel gets a rule only if its
+rows have an ID for it. Otherwise, it gets a placeholder, which you must replace before the event can lead to a call
+other than a notice.
 
 Examples:
 

@@ -94,7 +94,7 @@ func TestSourceAdd_InfersMapping(t *testing.T) {
 		{"Outbox", exitOK, []string{
 			"aggregate: trip\naggregate_value: Acme.Trip", "key: AggregateId", "payload: Content", "time: OccurredOn",
 			`seen in the table: "Trip: booked"`, "# created_by:", "no version column",
-			"# unique_by:\n  # \"Trip: booked\": $ # a proposal", "without created_by, nothing stops a second create",
+			"# unique_by:\n  # \"Trip: booked\": RULE # found no ID", "without created_by, nothing stops a second create",
 		}},
 		{"message --aggregate trip", exitOK, []string{
 			`key: "headers:$[\"event-aggregate-id\"]"`, "seen in the table: Placed", "reader: Ebb's relay, because fields.key",
@@ -113,10 +113,14 @@ func TestSourceAdd_InfersMapping(t *testing.T) {
 		{"busy --aggregate trip --created-by placed --unique-by placed=$.try", exitOK, []string{
 			"\nunique_by:\n  placed: $.try\n", "2 of 2 recent rows of placed have no value at $.try",
 		}},
+		{"busy --aggregate trip --created-by placed --canceled-by dropped --unique-by dropped=once", exitUsage, []string{
+			"was not written", "the cancel of a second attempt would be ignored",
+		}},
+		{"busy --aggregate trip --unique-by placed=RULE", exitUsage, []string{"replace the placeholder RULE"}},
 		{"busy --aggregate trip --created-by placed --unique-by placed=try", exitUsage, []string{"expected once, id or a path"}},
 		{"retried --aggregate trip --created-by placed", exitOK, []string{
-			"\n  placed: once #", "# returned: $.returnId #", "# shipped: RULE # no proposal", "candidates: $.parcelId",
-			"rows of shipped differ at most in a timestamp", "rows of returned differ at most in a timestamp",
+			"\n  placed: once #", "\n  returned: $.returnId #", "# shipped: RULE # found no ID", "candidates: $.parcelId",
+			"rows of shipped differ at most in a timestamp", "verify the proposal `returned: $.returnId`",
 		}},
 		{"ambiguous --aggregate trip", exitUsage, []string{"payload could be body or data: pass --field payload=COLUMN"}},
 		{"ambiguous --aggregate trip --field payload=body", exitOK, []string{"payload: body", "no time column"}},
@@ -212,7 +216,7 @@ func (p *projectTest) checkAddWhileWatched() {
 }
 
 func (p *projectTest) checkUnsetVariables() {
-	echo := string(project.EchoDestination("unset", "example", "example.updated"))
+	echo := string(project.EchoDestination("unset", "example", "example.canceled"))
 	for path, text := range map[string]string{
 		"sources/unset.yaml":   "aggregate: unset\noutbox: {table: public.outbox, database: '${env:UNSET_IN_TESTS}'}",
 		"consumers/unset.yaml": strings.Replace(echo, "http://echo.invalid", `"${env:UNSET_IN_TESTS}"`, 1),

@@ -66,7 +66,7 @@ func CheckSource(s *config.Spec, known sources.Set) error {
 }
 
 // Warnings returns the settings of s that are valid but should be reviewed. set holds the project's destinations.
-// An event type that looks misspelled is not an error, because a source file lists only its create and cancel events.
+// An event type that looks misspelled is not an error by itself, because a source file need not list the types of notices.
 func Warnings(s *config.Spec, set []*config.Spec, known sources.Set) []yamlfile.Problem {
 	warnings := slices.Concat(s.Warnings, slowNoticeWarnings(s, set))
 	source := known.Get(s.Aggregate)
@@ -75,9 +75,9 @@ func Warnings(s *config.Spec, set []*config.Spec, known sources.Set) []yamlfile.
 	return append(warnings, misspelledEventTypes(s, source.Spec)...)
 }
 
-// misspelledEventTypes returns a problem for each event type of s that is almost a create or cancel event of its source.
+// misspelledEventTypes returns a problem for each event type of s that is almost one that its source's file lists.
 func misspelledEventTypes(s *config.Spec, source *sources.Spec) []yamlfile.Problem {
-	declared := slices.Concat(source.CreatedBy, source.CanceledBy)
+	declared := slices.Concat(source.CreatedBy, source.CanceledBy, source.UniqueTypes())
 	var problems []yamlfile.Problem
 	for _, eventType := range s.EventTypes {
 		i := slices.IndexFunc(declared, func(name string) bool { return differsByOneByte(name, eventType) })

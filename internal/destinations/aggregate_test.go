@@ -12,10 +12,19 @@ import (
 
 const withoutAggregate = "destination: billing\non: Placed\nhandler: go\nidempotent: true\n"
 
+// sourceWithRules returns a source that has a rule for each event type of the files in these tests.
+func sourceWithRules(name string, createdBy ...string) *sources.Spec {
+	rules := map[string]sources.UniqueRule{}
+	for _, eventType := range []string{"OrderCreated", "OrderUpdated", "A", "B", "C", "D", "Booked", "Shipped", "Ended"} {
+		rules[eventType] = sources.UniqueRule{}
+	}
+	return &sources.Spec{Aggregate: name, CreatedBy: createdBy, UniqueBy: rules}
+}
+
 func activeSources(names ...string) sources.Set {
 	var set sources.Set
 	for _, name := range names {
-		set = append(set, &sources.Version{Spec: &sources.Spec{Aggregate: name}, Number: 1})
+		set = append(set, &sources.Version{Spec: sourceWithRules(name), Number: 1})
 	}
 	return set
 }

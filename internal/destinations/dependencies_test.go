@@ -15,8 +15,8 @@ func fileOn(name, source, eventTypes, extra string) yamlfile.File {
 
 func TestPlan_DependenciesAcrossEvents(t *testing.T) {
 	t.Parallel()
-	known := orderSource(t, "created_by: Placed\ncanceled_by: Canceled\nunique_by: { Shipped: id, Returned: id }")
-	known = append(known, &sources.Version{Spec: &sources.Spec{Aggregate: "trip"}, Number: 1})
+	known := orderSource(t, "created_by: Placed\ncanceled_by: Canceled\nunique_by: { Canceled: id, Shipped: id, Returned: id }")
+	known = append(known, &sources.Version{Spec: sourceWithRules("trip"), Number: 1})
 	for name, c := range map[string]struct {
 		first, second yamlfile.File
 		want          string
@@ -49,7 +49,7 @@ func TestPlan_WarnsIfSourceBreaksDependency(t *testing.T) {
 		Sources: orderSource(t, lifecycle),
 	}
 	cfg.Registered = next(NewPlan(cfg))
-	cfg.Sources = orderSource(t, "")
+	cfg.Sources = orderSource(t, "unique_by: { Placed: id, Shipped: id }")
 	cfg.Files = append(cfg.Files, fileOn("c", "order", "Placed", ""))
 
 	plan := NewPlan(cfg)

@@ -18,8 +18,12 @@ func CheckRelations(s *config.Spec, set []*config.Spec, known sources.Set) []yam
 	if len(problems) == 0 {
 		return nil
 	}
+	source := known.Get(s.Aggregate).Spec
+	if slices.Equal(problems, missingRules(s, ofSource(set, source), source)) {
+		return problems // they suggest the spelling themselves
+	}
 	// A misspelled create looks like a later event, and may be the cause of the other problems.
-	return append(misspelledEventTypes(s, known.Get(s.Aggregate).Spec), problems...)
+	return append(misspelledEventTypes(s, source), problems...)
 }
 
 // brokenRelations is [CheckRelations] without the misspelled event types, which [Warnings] also lists.
@@ -75,7 +79,7 @@ func checkLifecycle(s *config.Spec, set []*config.Spec, source *sources.Spec) []
 	}
 	c.checkFollowUp()
 	c.checkParkedSiblings()
-	return c.problems
+	return append(c.problems, missingRules(s, c.siblings, source)...)
 }
 
 // ofSource returns the destinations that receive the events of a source.
@@ -146,8 +150,8 @@ func (c *lifecycleChecker) whyFollowUp() string {
 	return ""
 }
 
-// checkFollowUp requires the declarations that have no safe default once an aggregate has had effects: a
-// rejected capture is a debt, and a repeated return is a second refund.
+// checkFollowUp requires on_rejected, which has no safe default once an aggregate has had effects: a rejected
+// capture is a debt.
 func (c *lifecycleChecker) checkFollowUp() {
 	reason := c.whyFollowUp()
 	if reason == "" {
@@ -157,12 +161,6 @@ func (c *lifecycleChecker) checkFollowUp() {
 		c.add("on", fmt.Sprintf("on_rejected is required, because %s %s", c.spec.Name, reason),
 			"add on_rejected: park if a rejection leaves a debt, as for a capture or refund; "+
 				"compensate undoes only this event, and ignore continues without the call")
-	}
-	for _, eventType := range c.laterEvents() { // the source's own check covers the create events
-		if _, declared := c.source.UniqueBy[eventType]; !declared {
-			message := fmt.Sprintf("the source %s needs unique_by for %s, because %s %s", c.source.Aggregate, eventType, c.spec.Name, reason)
-			c.add("on", message, "in "+c.source.File+", "+sources.SuggestUniqueBy(eventType))
-		}
 	}
 }
 
@@ -215,27 +213,4 @@ func (c *lifecycleChecker) upstream(s *config.Spec, eventType string) []string {
 	}
 	visit(s)
 	return names
-}
-
-// UnusedUniqueRules returns a warning for each entry of a source's unique_by whose event type neither the
-// source nor a destination in set mentions. That is not an error, because the entry must be applied
-// before the follow-up that needs it.
-func UnusedUniqueRules(source *sources.Spec, set []*config.Spec) []yamlfile.Problem {
-	mentioned := slices.Concat(source.CreatedBy, source.CanceledBy)
-	for _, s := range ofSource(set, source) {
-		mentioned = append(mentioned, s.EventTypes...)
-	}
-	var warnings []yamlfile.Problem
-	for _, eventType := range source.UniqueTypes() {
-		if slices.Contains(mentioned, eventType) {
-			continue
-		}
-		suggestion := "add a destination for it, or remove the entry"
-		if nearest := yamlfile.Nearest(eventType, mentioned); nearest != "" {
-			suggestion = fmt.Sprintf("did you mean %q?", nearest)
-		}
-		message := "unique_by has no effect on " + eventType + ", which no destination receives"
-		warnings = append(warnings, yamlfile.ProblemAt(source.File, source.UniqueBy[eventType].Pos, message, suggestion))
-	}
-	return warnings
 }

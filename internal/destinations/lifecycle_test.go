@@ -16,7 +16,7 @@ func orderSource(t *testing.T, keys string) sources.Set {
 }
 
 const (
-	lifecycle = "created_by: Placed\ncanceled_by: Canceled\nunique_by: { Placed: once, Canceled: once, Shipped: once }\n"
+	lifecycle = "created_by: Placed\ncanceled_by: Canceled\nunique_by: { Placed: once, Canceled: once, Shipped: once, Returned: id }\n"
 	parks     = "on_rejected: park\n"
 )
 
@@ -40,7 +40,7 @@ func TestPlan_ChecksLifecycle(t *testing.T) {
 		"from without on_rejected":        {[]files{on("capture", "Shipped", "when: has(from.pay.id)")}, "on_rejected is required"},
 		"follow-up in one of its events":  {[]files{on("mail", "[Placed, Shipped]", "after: pay")}, "on_rejected is required"},
 		"pivot event without on_rejected": {[]files{on("capture", "Shipped", "pivot: event")}, "because capture has pivot: event"},
-		"no unique_by":                    {[]files{on("refund", "Returned", parks+"after: pay")}, "needs unique_by for Returned"},
+		"no unique_by":                    {[]files{on("refund", "Refunded", parks+"after: pay")}, "needs unique_by for Refunded"},
 		"pivot event without unique_by":   {[]files{on("capture", "Packed", parks+"pivot: event")}, "needs unique_by for Packed"},
 		"pivot event on the create":       {[]files{on("capture", "[Placed, Shipped]", parks+"pivot: event")}, "the create event Placed"},
 		"pivot event on the cancel":       {[]files{on("capture", "Canceled", parks+"pivot: event")}, "the cancel event Canceled"},

@@ -290,9 +290,9 @@ func (p *planner) refuseInvalidSets() {
 		problems := problemsIn(s, problemsAfter)
 		switch {
 		case len(problems) == 0:
-		case p.changes[s.Name] != nil:
+		case p.changes[s.Name] != nil && !IsInEffect(s, p.latest):
 			p.refuse(s, yamlfile.AsError(problems))
-		case hasNewProblem(problems, problemsIn(s, problemsBefore)):
+		case HasNewProblem(problems, problemsIn(s, problemsBefore)):
 			p.refuse(s, fmt.Errorf("the other changes would make it invalid: %w", yamlfile.AsError(problems)))
 		}
 	}
@@ -312,8 +312,8 @@ func problemsIn(s *config.Spec, problems []yamlfile.Problem) []yamlfile.Problem 
 	return slices.DeleteFunc(slices.Clone(problems), func(problem yamlfile.Problem) bool { return problem.File != s.File })
 }
 
-// hasNewProblem reports whether any of the problems is not among the known ones.
-func hasNewProblem(problems, known []yamlfile.Problem) bool {
+// HasNewProblem reports whether any of the problems is not among the known ones.
+func HasNewProblem(problems, known []yamlfile.Problem) bool {
 	return slices.ContainsFunc(problems, func(problem yamlfile.Problem) bool {
 		return !slices.ContainsFunc(known, func(old yamlfile.Problem) bool { return old.Message == problem.Message })
 	})

@@ -37,8 +37,8 @@ type registry struct{ versions []*sagastore.Version }
 func (r *registry) apply(cfg PlanConfig) Plan {
 	cfg.Registered = r.versions
 	cfg.Sources = sources.Set{
-		{Spec: &sources.Spec{Aggregate: "order", CreatedBy: []string{"OrderCreated"}}, Number: 1},
-		{Spec: &sources.Spec{Aggregate: "trip"}, Number: 1},
+		{Spec: sourceWithRules("order", "OrderCreated"), Number: 1},
+		{Spec: sourceWithRules("trip"), Number: 1},
 	}
 	plan := NewPlan(cfg)
 	for _, v := range next(plan) {

@@ -25,6 +25,13 @@ func ActiveSpecs(registered []*sagastore.Version) []*config.Spec {
 	return set
 }
 
+// IsInEffect reports whether a file has the text and the source of its destination's active version. A new release may
+// still register it again, if it derives other rules from that text.
+func IsInEffect(file *config.Spec, latest map[string]*sagastore.Version) bool {
+	v := latest[file.Name]
+	return v != nil && !v.Removed && v.Hash == file.Hash && v.Aggregate == file.Aggregate
+}
+
 // parsed caches one parsedVersion per destination name, because readiness checks need every file.
 var parsed sync.Map
 

@@ -15,6 +15,9 @@ const (
 	UniqueID   = "id"   // rows are the same event only if they have the same event ID
 )
 
+// Placeholder stands for a rule that the user has yet to choose. It is not a valid rule.
+const Placeholder = "RULE"
+
 // UniqueRule says when two rows of one aggregate and event type are the same event. The zero value
 // compares only their event IDs.
 type UniqueRule struct {
@@ -159,6 +162,9 @@ func (p *fileParser) uniqueRule(n *yamlfile.Node, keyPath string) UniqueRule {
 			return UniqueRule{}
 		case strings.HasPrefix(n.Text, "$") && !strings.HasPrefix(n.Text, RecordKey):
 			return UniqueRule{Path: p.field(n, keyPath)}
+		case n.Text == Placeholder:
+			p.addUnreadable(n, keyPath, "replace the placeholder "+Placeholder+" with once, id or a path into the payload, such as $.returnId")
+			return UniqueRule{}
 		}
 	}
 	p.addUnreadable(n, keyPath, "expected once, id or a path into the payload, such as $.returnId")

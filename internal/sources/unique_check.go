@@ -11,23 +11,81 @@ import (
 // UniqueTypes returns the event types that unique_by lists, sorted.
 func (s *Spec) UniqueTypes() []string { return slices.Sorted(maps.Keys(s.UniqueBy)) }
 
-// SuggestUniqueBy returns the advice for an event type that lacks a rule.
-func SuggestUniqueBy(eventType string) string {
-	return fmt.Sprintf("add `%q: RULE` under unique_by, where RULE is the path of an ID that a repeated row keeps, such as $.requestId, "+
-		"or once if it happens once per aggregate, $ to compare whole payloads, or id if the service never writes it twice", eventType)
+// HasRule reports whether unique_by lists an event type.
+func (s *Spec) HasRule(eventType string) bool {
+	_, declared := s.UniqueBy[eventType]
+	return declared
 }
 
-// CheckUniqueBy returns a *yamlfile.Problems if a create event has no rule in unique_by. Parse accepts such a
-// file, because a rule can only be proposed once the rest of the file has been applied to rows.
-func (s *Spec) CheckUniqueBy() error {
+// CheckUniqueBy returns the problems with the rules of the creates and cancels. Parse accepts a file that has them,
+// because a rule can only be proposed once the rest of the file has been applied to rows, and because a version that
+// an earlier release has registered must keep working.
+func (s *Spec) CheckUniqueBy() []yamlfile.Problem {
+	// The rule of another create or cancel is no misspelling.
+	others := slices.DeleteFunc(s.UniqueTypes(), func(eventType string) bool {
+		return slices.Contains(s.CreatedBy, eventType) || slices.Contains(s.CanceledBy, eventType)
+	})
 	var problems []yamlfile.Problem
 	for _, eventType := range s.CreatedBy {
-		if _, declared := s.UniqueBy[eventType]; !declared {
+		if !s.HasRule(eventType) {
 			message := "unique_by is required for the create event " + eventType + ", so that a repeated row is not taken for a second attempt"
-			problems = append(problems, yamlfile.ProblemAt(s.File, s.createdByPos, message, SuggestUniqueBy(eventType)))
+			problems = append(problems, yamlfile.ProblemAt(s.File, s.createdByPos, message, s.SuggestRule(eventType, others)))
 		}
 	}
-	return yamlfile.AsError(problems)
+	for _, eventType := range s.CanceledBy {
+		switch {
+		case !s.HasRule(eventType):
+			message := "unique_by is required for the cancel event " + eventType + ", so that a repeated row is not taken for another cancel"
+			problems = append(problems, yamlfile.ProblemAt(s.File, s.canceledByPos, message, s.SuggestRule(eventType, others)))
+		case s.UniqueBy[eventType].mergesCancels() && s.hasRepeatableCreate():
+			problems = append(problems, s.ignoredCancelProblem(eventType))
+		}
+	}
+	return problems
+}
+
+// SuggestRule returns the advice for an event type that lacks a rule. It starts with the nearest of the known types,
+// because a rule for a misspelled type would only hide the mistake.
+func (s *Spec) SuggestRule(eventType string, known []string) string {
+	advice := fmt.Sprintf("add `%q: %s` under unique_by in %s, where %[2]s is %[4]s", eventType, Placeholder, s.File, s.ruleChoices(eventType))
+	others := slices.DeleteFunc(slices.Clone(known), func(other string) bool { return other == eventType })
+	if nearest := yamlfile.Nearest(eventType, others); nearest != "" {
+		return fmt.Sprintf("did you mean %q? If not, %s", nearest, advice)
+	}
+	return advice
+}
+
+// ruleChoices lists the rules that suit an event type. It offers $ only for a create, because $ would drop the second
+// of two equal returns.
+func (s *Spec) ruleChoices(eventType string) string {
+	const (
+		byPath = "the path of an ID that a repeated row keeps, such as $.requestId, or once if it happens once per aggregate, "
+		byID   = "or id if the service never writes it twice"
+	)
+	switch {
+	case slices.Contains(s.CreatedBy, eventType):
+		return byPath + "$ to compare whole payloads, " + byID
+	case !slices.Contains(s.CanceledBy, eventType):
+		return byPath + byID
+	case s.AllowsSecondAttempts():
+		return "the path of the attempt's ID, such as $.attemptId, " + byID
+	}
+	return "once, because there is only one create to cancel"
+}
+
+// mergesCancels reports whether the rule can take the cancels of two attempts for the same event.
+func (r UniqueRule) mergesCancels() bool { return r.Once || r.String() == "$" }
+
+// hasRepeatableCreate reports whether some type of create has a rule other than once.
+func (s *Spec) hasRepeatableCreate() bool {
+	return slices.ContainsFunc(s.CreatedBy, func(eventType string) bool { return s.HasRule(eventType) && !s.UniqueBy[eventType].Once })
+}
+
+func (s *Spec) ignoredCancelProblem(cancelType string) yamlfile.Problem {
+	rule := s.UniqueBy[cancelType]
+	message := fmt.Sprintf("unique_by allows several creates, so under the rule %s for %s, the cancel of a second attempt would be ignored",
+		rule, cancelType)
+	return yamlfile.ProblemAt(s.File, rule.Pos, message, "use "+s.ruleChoices(cancelType))
 }
 
 // AllowsSecondAttempts reports whether unique_by lets more than one create of an aggregate cause calls.
@@ -57,22 +115,17 @@ func (s *Spec) CreatesNamedBy(cancelType string) []string {
 }
 
 // Warnings returns the settings that are valid but should be reviewed.
+//
+// Several types of create that each happen once are usually two names of one event, as during a rename. Only if they
+// are not, a cancel needs a rule that tells their attempts apart.
 func (s *Spec) Warnings() []yamlfile.Problem {
-	if !s.AllowsSecondAttempts() {
+	if len(s.CreatedBy) < 2 || s.hasRepeatableCreate() {
 		return nil
 	}
-	const suggestion = "use the path of the attempt's ID, such as $.attemptId, or id if the service never writes a cancel twice"
 	var warnings []yamlfile.Problem
 	for _, eventType := range s.CanceledBy {
-		rule, declared := s.UniqueBy[eventType]
-		switch {
-		case !declared:
-			message := "the cancel event " + eventType + " has no unique_by, so it is compared by event ID only, " +
-				"and a repeated row would cancel the next attempt"
-			warnings = append(warnings, yamlfile.ProblemAt(s.File, s.canceledByPos, message, "add it under unique_by: "+suggestion))
-		case rule.Once:
-			message := "unique_by allows several creates but only one " + eventType + ", so the cancel of a second attempt would be ignored"
-			warnings = append(warnings, yamlfile.ProblemAt(s.File, rule.Pos, message, suggestion))
+		if s.UniqueBy[eventType].mergesCancels() {
+			warnings = append(warnings, s.ignoredCancelProblem(eventType))
 		}
 	}
 	return warnings

@@ -1,12 +1,14 @@
 package simulation
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"fmt"
 	"io/fs"
 	"os"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"time"
 
@@ -180,6 +182,8 @@ func (c *checkout) addFlaw(dir string, m story.Move) error {
 	switch m.Flaw {
 	case story.Typo:
 		return os.WriteFile(path, append(text, "\ntimeuot: 5s\n"...), 0o600)
+	case story.Unruled:
+		return os.WriteFile(path, withoutLaterRules(text), 0o600)
 	case story.Conflict:
 		others := slices.DeleteFunc(destinationFiles(dir), func(other yamlfile.File) bool { return other.Path == path })
 		return os.WriteFile(path, fmt.Appendf(text, "\nrenamed_from: %s\n", config.NameIn(others[0].Data)), 0o600)
@@ -190,6 +194,19 @@ func (c *checkout) addFlaw(dir string, m story.Move) error {
 		return os.Remove(path)
 	}
 	return fmt.Errorf("unknown flaw %q", m.Flaw)
+}
+
+// ruleLine matches an entry of unique_by in a recipe's source file. No other key has a dot.
+var ruleLine = regexp.MustCompile(`(?m)^  \w+\.\w+: .*\n`)
+
+// withoutLaterRules returns a source file whose unique_by lists only the create.
+func withoutLaterRules(text []byte) []byte {
+	return ruleLine.ReplaceAllFunc(text, func(line []byte) []byte {
+		if bytes.Contains(line, []byte("order.placed:")) {
+			return line
+		}
+		return nil
+	})
 }
 
 // deploy applies the files of a recipe. The shop switches to that recipe's events if Ebb accepts them all. It also

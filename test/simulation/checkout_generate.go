@@ -89,6 +89,9 @@ func (g *checkoutGenerator) playRound(ctx context.Context, round int) error {
 	return g.endRound(ctx)
 }
 
+// sourceFile is the path of a recipe's source file in its project.
+var sourceFile = filepath.Join(apply.SourceDir, story.SourceName+".yaml")
+
 // withFlaw returns a deployment in which one file is broken or missing.
 func (g *checkoutGenerator) withFlaw(m story.Move) (story.Move, error) {
 	dir, err := g.c.writeRecipe(m.What)
@@ -101,9 +104,13 @@ func (g *checkoutGenerator) withFlaw(m story.Move) (story.Move, error) {
 		paths = append(paths, filepath.Join(apply.DestinationDir, filepath.Base(file.Path)))
 	}
 	if m.Flaw == story.Typo {
-		paths = append(paths, filepath.Join(apply.SourceDir, story.SourceName+".yaml"))
+		paths = append(paths, sourceFile)
 	}
 	m.File = pick(g.dice, paths...)
+	if g.percent(15) {
+		m.Flaw = story.Unruled
+		m.File = sourceFile
+	}
 	return m, nil
 }
 
@@ -203,7 +210,8 @@ func (g *checkoutGenerator) drawShopMove(s *sale) story.Move {
 	m := story.Move{Kind: story.Place, Call: story.Call{Order: s.Number, Event: s.NextEvent()}}
 	if len(s.Events) > 0 {
 		m.Kind = pick(g.dice, story.Place, story.Place, story.Place, story.Change, story.Change, story.Change, story.Change, story.Correct,
-			story.Correct, story.Correct, story.Ship, story.Ship, story.Ship, story.Ship, story.Return, story.Return, story.Cancel, story.Repeat)
+			story.Correct, story.Correct, story.Ship, story.Ship, story.Ship, story.Ship, story.Return, story.Return, story.Cancel,
+			story.Repeat, story.Repeat, story.Repeat)
 	}
 	switch m.Kind {
 	case story.Place:

@@ -22,10 +22,13 @@ currency: $.currency
 customer: $.customerId
 `
 
+// orderRules takes every row for an event of its own. OrderSourceFile lacks it, so that a test can append other rules.
+const orderRules = "unique_by: { OrderCreated: id, OrderCanceled: id, OrderStatusUpdated: id }\n"
+
 // OrderSource is a Migration that registers OrderSourceFile before all events, without a journal
 // entry. It must follow sagastore.Migrate.
 func OrderSource(ctx context.Context, dsn string) error {
-	spec, err := sources.Parse("order.yaml", []byte(OrderSourceFile))
+	spec, err := sources.Parse("order.yaml", []byte(OrderSourceFile+orderRules))
 	if err != nil {
 		return err
 	}

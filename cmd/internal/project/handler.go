@@ -15,8 +15,10 @@ import (
 	texttemplate "text/template"
 
 	"github.com/ebbline/ebb/cmd/internal/cmderr"
+	"github.com/ebbline/ebb/internal/destinations"
 	"github.com/ebbline/ebb/internal/destinations/config"
 	"github.com/ebbline/ebb/internal/ops/apply"
+	"github.com/ebbline/ebb/internal/parse/yamlfile"
 	"github.com/ebbline/ebb/internal/sources"
 	"github.com/ebbline/ebb/schemas/jsonschema"
 )
@@ -111,10 +113,22 @@ handler: go
 idempotent: false
 `, h.Dir(), h.Name, h.Aggregate, on)
 	file := File{Path: filepath.Join(dir, apply.DestinationDir, h.Name+".yaml"), Text: text}
-	if _, err := config.Parse(file.Path, file.Text); err != nil {
+	if err := h.check(file); err != nil {
 		return File{}, cmderr.Usage(fmt.Errorf("the handler's destination would be invalid, so nothing was written: %w", err))
 	}
 	return file, nil
+}
+
+// check validates the handler's destination file, and checks that its source declares what it needs.
+func (h Handler) check(file File) error {
+	spec, err := config.Parse(file.Path, file.Text)
+	if err != nil {
+		return err
+	}
+	if h.Source == nil {
+		return nil
+	}
+	return yamlfile.AsError(destinations.CheckLifecycle(h.Source, []*config.Spec{spec}))
 }
 
 // relativePath returns the path from dir to target, in the form that go.mod requires. Unlike an

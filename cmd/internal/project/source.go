@@ -20,6 +20,7 @@ import (
 	"github.com/ebbline/ebb/internal/ops/apply"
 	"github.com/ebbline/ebb/internal/ops/mapping"
 	"github.com/ebbline/ebb/internal/ops/provision"
+	"github.com/ebbline/ebb/internal/parse/yamlfile"
 	"github.com/ebbline/ebb/internal/process/names"
 	"github.com/ebbline/ebb/internal/sources"
 	"github.com/ebbline/ebb/internal/store/sagastore"
@@ -118,6 +119,10 @@ func AddSource(ctx context.Context, installation provision.Config, opts SourceOp
 		out.Next = append(out.Next, afterEdit("have an administrator run the SQL", watched))
 		return out, checked.Err
 	}
+	if err := checkAgainstRegistered(ctx, installation.Store, spec); err != nil {
+		out.Next = append(out.Next, afterEdit("correct the file", watched))
+		return out, err
+	}
 	applied := provision.Apply(ctx, installation, spec)
 	if applied.Err != nil {
 		return out, applied.Err
@@ -126,6 +131,19 @@ func AddSource(ctx context.Context, installation provision.Config, opts SourceOp
 	out.Version = applied.Version
 	out.Next = append(out.Next, applySteps(spec, opts, watched)...)
 	return out, nil
+}
+
+// checkAgainstRegistered returns an error if a new source lacks what the destinations need that were registered
+// before it. They would start to receive its events at once.
+func checkAgainstRegistered(ctx context.Context, store *sagastore.Store, spec *sources.Spec) error {
+	versions, err := store.Registry.Versions(ctx)
+	if err != nil {
+		return err
+	}
+	if err := yamlfile.AsError(destinations.CheckLifecycle(spec, destinations.ActiveSpecs(versions))); err != nil {
+		return fmt.Errorf("%s was not applied, because it does not match its destinations: %w", spec.File, err)
+	}
+	return nil
 }
 
 // isWatched reports whether a process applies each change to the files, as under `ebb up`.
@@ -236,7 +254,10 @@ func draftSource(ctx context.Context, installation provision.Config, opts Source
 	if err != nil {
 		return nil, nil, err
 	}
-	adopted := slices.DeleteFunc(slices.Clone(d.Proposals), func(p mapping.Proposal) bool { return !d.Adopts(p) })
+	if err := yamlfile.AsError(spec.CheckUniqueBy()); err != nil {
+		return nil, nil, invalidDraft(err)
+	}
+	adopted := slices.DeleteFunc(slices.Clone(d.Proposals), func(p mapping.Proposal) bool { return !p.HasRule() })
 	return spec, adopted, nil
 }
 
@@ -256,16 +277,21 @@ func inferMapping(ctx context.Context, installation provision.Config, d *provisi
 func parseDraft(d *provision.Draft, dir apply.Dir) (*sources.Spec, error) {
 	spec, err := sources.Parse(filepath.Join(dir.Path, d.Aggregate+".yaml"), d.Text())
 	if err != nil {
-		return nil, fmt.Errorf("the flags describe an invalid file, which was not written: %w", err)
+		return nil, invalidDraft(err)
 	}
 	return spec, nil
+}
+
+func invalidDraft(err error) error {
+	return fmt.Errorf("the flags describe an invalid file, which was not written: %w", err)
 }
 
 // repeatWarnings returns what the user must know about how a new source treats repeated rows.
 func repeatWarnings(spec *sources.Spec, proposals []mapping.Proposal) []string {
 	var warnings []string
 	if len(spec.CreatedBy) == 0 {
-		warnings = append(warnings, "without created_by, nothing stops a second create of an aggregate from repeating its calls")
+		warnings = append(warnings, "without created_by, nothing stops a second create of an aggregate from repeating its calls, "+
+			"unless unique_by makes it a repeat")
 	}
 	for _, p := range proposals {
 		warnings = append(warnings, fmt.Sprintf("verify the proposal `%s: %s` in unique_by: %s", p.EventType, p.Rule, p.Reason))

@@ -4,7 +4,7 @@
 # STRIPE_URL is https://api.stripe.com.
 #
 # Each event is one refund of its refundAmount, in the payment's currency. The step parks if the order has no payment.
-# Set unique_by in the source file to the ID of the return, or a row that is written twice is refunded twice.
+# Set unique_by in the source file to the ID of the return, so that a row that is written twice is refunded once.
 #
 # A refund can fail after it has succeeded, which Stripe reports only by webhook. Your webhook handler
 # verifies each refund.updated and refund.failed event. If the refund has metadata.ebb_key, the handler

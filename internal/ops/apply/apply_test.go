@@ -79,7 +79,7 @@ func TestRun_WarnsOfCancelWithoutPayloadThatADestinationReads(t *testing.T) {
 	p := newProject(t)
 	_, err := p.cfg.Pool.Exec(t.Context(), `INSERT INTO public.booking VALUES (1, '7', 'placed', '{}'), (2, '7', 'canceled', NULL)`)
 	require.NoError(t, err)
-	p.saveSource("booking", tableSource("booking")+"created_by: placed\ncanceled_by: canceled\nunique_by: {placed: id, canceled: id}\n")
+	p.saveSource("booking", sourceWithoutRules("booking")+"created_by: placed\ncanceled_by: canceled\nunique_by: {placed: id, canceled: id}\n")
 	p.saveDestination("room", "booking", "/rooms")
 	p.cfg.DryRun = true
 	previewWarnings := func() string {

@@ -23,6 +23,8 @@ type CheckConfig struct {
 	Paths []string
 	// Sources also supplies the sources of the destinations in Paths, unless Paths leads to some.
 	Sources, Destinations Dir
+	// Registered, if set, turns the problems that the registered versions already have into warnings, as [Run] does.
+	Registered Registered
 }
 
 // Checked is the result of [Check].
@@ -62,7 +64,7 @@ type CheckedFile struct {
 // It returns the valid files, even with an error of type *yamlfile.Problems that describes the others.
 // A failed test case is not an error.
 func Check(cfg CheckConfig) (Checked, error) {
-	c := &checker{selected: map[string]bool{}}
+	c := &checker{selected: map[string]bool{}, registered: cfg.Registered, tolerated: map[string][]yamlfile.Problem{}}
 	if err := c.read(cfg); err != nil {
 		return Checked{}, err
 	}
@@ -81,7 +83,10 @@ func Check(cfg CheckConfig) (Checked, error) {
 type checker struct {
 	project
 	// selected holds the paths of the files to report on.
-	selected map[string]bool
+	selected   map[string]bool
+	registered Registered
+	// tolerated holds the problems of the destination files that are in effect, by path.
+	tolerated map[string][]yamlfile.Problem
 
 	// defaultSources is set if the source files are the defaults, which may not be the project's.
 	defaultSources    bool
@@ -106,7 +111,7 @@ func (c *checker) isInvalid(path string) bool {
 }
 
 func (c *checker) checkSources() {
-	specs, invalid := parseSources(c.sources)
+	specs, invalid := parseSources(c.sources, c.registered.Sources)
 	for _, file := range invalid {
 		c.report(yamlfile.ProblemsOf(file.Path, file.reason))
 	}
@@ -145,7 +150,7 @@ func (c *checker) checkDestinations(canEncrypt bool) {
 		}
 	}
 	for _, spec := range specs {
-		c.report(destinations.CheckRelations(spec, specs, c.known))
+		c.checkRelations(spec, specs)
 	}
 	if complete {
 		c.allDestinations = specs
@@ -156,6 +161,15 @@ func (c *checker) checkDestinations(canEncrypt bool) {
 			c.test(spec, canEncrypt)
 		}
 	}
+}
+
+func (c *checker) checkRelations(spec *config.Spec, specs []*config.Spec) {
+	problems := destinations.CheckRelations(spec, specs, c.known)
+	if c.registered.hasProblems(spec, c.known.Get(spec.Aggregate).Spec, problems) {
+		c.tolerated[spec.File] = problems
+		return
+	}
+	c.report(problems)
 }
 
 // seesSources reports whether all sources of the project are known.
@@ -179,7 +193,7 @@ func (c *checker) test(spec *config.Spec, canEncrypt bool) {
 	}
 	if !c.sourcesIncomplete {
 		unknownSource := yamlfile.ProblemsOf(spec.File, destinations.CheckSource(spec, c.known)) // an error if seesSources
-		file.Warnings = slices.Concat(destinations.Warnings(spec, c.allDestinations, c.known), unknownSource)
+		file.Warnings = slices.Concat(destinations.Warnings(spec, c.allDestinations, c.known), unknownSource, c.tolerated[spec.File])
 	}
 	if !canEncrypt { // only a warning, because a check needs no secrets
 		file.Warnings = slices.Concat(file.Warnings, yamlfile.ProblemsOf(spec.File, config.CheckEncrypted([]*config.Spec{spec})))

@@ -145,7 +145,7 @@ func TestRun_ReplacesASourceOnlyWithAPrune(t *testing.T) {
 	p.saveSource("booking", tableSource("booking"))
 	p.saveDestination("room", "booking", "/rooms")
 	p.apply()
-	p.saveSource("booking", "aggregate: stay\noutbox: {table: public.booking}")
+	p.saveSource("booking", "aggregate: stay\noutbox: {table: public.booking}\nunique_by: {placed: id}")
 	p.saveDestination("room", "stay", "/rooms")
 	require.Equal(t, []string{"source booking failed", "destination room waiting"}, p.apply())
 	require.Contains(t, p.problems(), "from booking to stay (to replace the source, start with `ebb apply --prune --dry-run`)")

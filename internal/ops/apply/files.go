@@ -76,11 +76,11 @@ type invalidFile struct {
 }
 
 // parseSources separates the valid source files from the others. Files that share an aggregate type
-// are all invalid.
-func parseSources(files []yamlfile.File) (valid []*sources.Spec, invalid []invalidFile) {
+// are all invalid. registered may be nil.
+func parseSources(files []yamlfile.File, registered sources.Set) (valid []*sources.Spec, invalid []invalidFile) {
 	var parsed []*sources.Spec
 	for _, file := range files {
-		spec, err := parseSource(file)
+		spec, err := parseSource(file, registered)
 		if err != nil {
 			invalid = append(invalid, invalidFile{file, err})
 			continue
@@ -102,13 +102,15 @@ func parseSources(files []yamlfile.File) (valid []*sources.Spec, invalid []inval
 	return valid, invalid
 }
 
-func parseSource(file yamlfile.File) (*sources.Spec, error) {
+// parseSource accepts a file that is in effect even if its unique_by has problems, so that a stricter release does not
+// fail a deployment that has changed nothing. They become warnings.
+func parseSource(file yamlfile.File, registered sources.Set) (*sources.Spec, error) {
 	if file.Err != nil {
 		return nil, file.Err
 	}
 	spec, err := sources.Parse(file.Path, file.Data)
-	if err == nil {
-		err = spec.CheckUniqueBy()
+	if err == nil && !registered.Unchanged(spec) {
+		err = yamlfile.AsError(spec.CheckUniqueBy())
 	}
 	_, webhookErr := config.ParseWebhook(file.Path, file.Data)
 	problems := slices.Concat(yamlfile.ProblemsOf(file.Path, err), yamlfile.ProblemsOf(file.Path, webhookErr))
@@ -132,7 +134,7 @@ func setOf(specs []*sources.Spec) sources.Set {
 // the other files, or a directory that cannot be read.
 func ReadSources(dir Dir) (sources.Set, error) {
 	found := dir.read()
-	specs, invalid := parseSources(found.files)
+	specs, invalid := parseSources(found.files, nil)
 	errs := []error{found.err}
 	for _, file := range invalid {
 		errs = append(errs, file.reason)

@@ -52,8 +52,10 @@ func newProject(t *testing.T) *project {
 	}}
 }
 
-// tableSource returns the file of a source whose table has its name.
-func tableSource(name string) string {
+// tableSource returns the file of a source whose table has its name, with the rule that its destinations need.
+func tableSource(name string) string { return sourceWithoutRules(name) + "unique_by: {placed: id}\n" }
+
+func sourceWithoutRules(name string) string {
 	return "aggregate: " + name + "\noutbox: {table: public." + name + "}\n"
 }
 

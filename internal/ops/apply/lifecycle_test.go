@@ -15,7 +15,7 @@ func followUp(eventType string) string {
 }
 
 func bookingSource(uniqueBy string) string {
-	return tableSource("booking") + "created_by: placed\nunique_by: { " + uniqueBy + " }\n"
+	return sourceWithoutRules("booking") + "created_by: placed\nunique_by: { " + uniqueBy + " }\n"
 }
 
 func TestRun_KeepsUniqueByOfFollowUp(t *testing.T) {
@@ -67,7 +67,7 @@ func TestRun_KeepsCreatedByOfFollowUp(t *testing.T) {
 func TestRun_BlamesTheSourceForACreateEventThatItAdds(t *testing.T) {
 	t.Parallel()
 	p := newEditedProject(t)
-	p.saveSource("booking", tableSource("booking")+"created_by: imported\nunique_by: {imported: once}\n")
+	p.saveSource("booking", sourceWithoutRules("booking")+"created_by: imported\nunique_by: {imported: once, placed: id}\n")
 	require.Subset(t, p.apply(), []string{"source booking failed", "destination room waiting"})
 }
 
@@ -83,18 +83,18 @@ func TestCheck_ReportsUniqueBy(t *testing.T) {
 	t.Parallel()
 	const cancels = "canceled_by: dropped\n"
 	for name, c := range map[string]struct{ source, err, warning string }{
-		"complete":                {source: bookingSource("placed: once, ended: once") + cancels},
+		"complete":                {source: bookingSource("placed: once, dropped: once, ended: once") + cancels},
 		"attempts":                {source: bookingSource("placed: $.try, dropped: $.try, ended: id") + cancels},
 		"no rule for the create":  {source: bookingSource("ended: once"), err: "unique_by is required for the create event placed"},
 		"no rule for a follow-up": {source: bookingSource("placed: once"), err: "needs unique_by for ended"},
 		"unused rule": {
-			source:  bookingSource("placed: once, ended: once, droped: once") + cancels,
+			source:  bookingSource("placed: once, ended: once, dropped: once, droped: once") + cancels,
 			warning: `unique_by has no effect on droped, which no destination receives (did you mean "dropped"?)`,
 		},
 		"one cancel for several attempts": {
-			source: bookingSource("placed: $.try, dropped: once, ended: id") + cancels, warning: "second attempt would be ignored",
+			source: bookingSource("placed: $.try, dropped: once, ended: id") + cancels, err: "second attempt would be ignored",
 		},
-		"no rule for the cancel": {source: bookingSource("placed: $.try, ended: id") + cancels, warning: "compared by event ID only"},
+		"no rule for the cancel": {source: bookingSource("placed: once, ended: id") + cancels, err: "required for the cancel event dropped"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()

@@ -25,7 +25,7 @@ func TestCheck_WarnsOfANoticeThatDelaysAnOutcome(t *testing.T) {
 			t.Parallel()
 			dir := t.TempDir()
 			flowtest.Files{
-				"sources/order.yaml":  "{ aggregate: order, topic: orders }",
+				"sources/order.yaml":  "{ aggregate: order, topic: orders, unique_by: { placed: id } }",
 				"consumers/mail.yaml": "{ destination: mail, handler: go, idempotent: true, " + c.mail + " }",
 				"consumers/pay.yaml":  "{ destination: pay, handler: go, idempotent: true, on: placed, " + c.pay + " }",
 			}.Write(t, dir)

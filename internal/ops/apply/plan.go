@@ -30,7 +30,7 @@ func (p *pass) makePlan(ctx context.Context) error {
 			return err
 		}
 	}
-	p.specs, p.invalid = parseSources(p.files.sources.files)
+	p.specs, p.invalid = parseSources(p.files.sources.files, p.registered)
 	p.refuseReplacedSources()
 	p.plan = destinations.NewPlan(destinations.PlanConfig{
 		Files:          slices.Concat(p.files.destinations.files, p.retainedFiles()),
@@ -197,8 +197,9 @@ func (p *pass) holdsBackChanges(source string) bool {
 // sourceWarnings returns the warnings of a source file. If set is empty, the destinations are taken to be
 // unknown.
 func sourceWarnings(source *sources.Spec, set []*config.Spec) []yamlfile.Problem {
+	warnings := slices.Concat(source.CheckUniqueBy(), source.Warnings()) // see parseSource
 	if len(set) == 0 {
-		return source.Warnings()
+		return warnings
 	}
-	return slices.Concat(source.Warnings(), destinations.UnusedUniqueRules(source, set))
+	return slices.Concat(warnings, destinations.UnusedUniqueRules(source, set))
 }

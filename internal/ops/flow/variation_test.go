@@ -1,6 +1,7 @@
 package flow_test
 
 import (
+	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -62,10 +63,13 @@ status: Completed`,
 
 // renewals is a project that charges for every renewal.
 var renewals = flowtest.Files{
-	"sources/order.yaml":    "{ aggregate: order, topic: orders, created_by: placed, unique_by: { placed: once } }",
+	"sources/order.yaml":    "{ aggregate: order, topic: orders, created_by: placed, unique_by: { placed: once, renewed: id } }",
 	"consumers/open.yaml":   "{ destination: open, on: placed, handler: go, idempotent: true }",
 	"consumers/charge.yaml": "{ destination: charge, on: renewed, handler: go, idempotent: true }",
 }
+
+// cancelableRenewals is a source for renewals that also has a cancel.
+var cancelableRenewals = strings.Replace(orderSource, "unique_by: {", "unique_by: { renewed: id,", 1)
 
 func TestRun_MarksOnlyTheEffectOfARepeatedEvent(t *testing.T) {
 	t.Parallel()
@@ -88,7 +92,7 @@ func TestRun_MarksOnlyTheEffectOfARepeatedEvent(t *testing.T) {
 func TestRun_PlaysLaterEventsAfterACancelOrABlockedCall(t *testing.T) {
 	t.Parallel()
 	endings := whatIf(t, renewals, flowtest.Files{
-		"sources/order.yaml":  orderSource,
+		"sources/order.yaml":  cancelableRenewals,
 		"consumers/mail.yaml": "{ destination: mail, on: noted, handler: go, idempotent: true, on_rejected: ignore, undo: none }",
 		"flows/a.yaml":        "{ steps: [{ event: placed, calls: [open] }, { wait: 1d }, { event: noted, calls: [mail] }], status: Completed }",
 	})
@@ -112,7 +116,7 @@ func TestPlay_FailsAWaitBeyondRetention(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			cfg := configFor(t, testkit.DB(t, flow.Migrate), renewals, flowtest.Files{
-				"sources/order.yaml": orderSource + "\nignore: viewed\n" + c.keys,
+				"sources/order.yaml": cancelableRenewals + "\nignore: viewed\n" + c.keys,
 				"flows/a.yaml":       "{ steps: [{ event: placed, calls: [open] }, " + c.steps + ", " + renewed + "], status: Completed }",
 			})
 			engine, err := flow.Open(t.Context(), cfg.DSN, cfg.Project)
@@ -133,7 +137,7 @@ func TestPlay_FailsAWaitBeyondRetention(t *testing.T) {
 func TestRun_CancelsTheFinishedOrder(t *testing.T) {
 	t.Parallel()
 	endings := whatIf(t, renewals, flowtest.Files{
-		"sources/order.yaml":  orderSource,
+		"sources/order.yaml":  cancelableRenewals,
 		"consumers/open.yaml": "{ destination: open, on: placed, handler: go, idempotent: true, poll: true, callback: { id: response.id } }",
 		"flows/a.yaml": `steps:
   - { event: placed, calls: [{ destination: open, result: pending }] }

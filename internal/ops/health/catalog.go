@@ -75,6 +75,7 @@ var catalog = []check{
 	{name: "connector", subject: eachStream, run: checkConnector, monitored: true},
 	{name: "topic", subject: eachSource, run: checkSourceTopic},
 	{name: "subscribers", subject: eachSource, run: checkSubscribers},
+	{name: "repeats", subject: eachSource, run: checkRepeats},
 	{name: "audit", subject: subjectOutbox, run: checkAudit},
 	{name: "audit", subject: eachSource, run: checkAudit},
 	{name: "removals", subject: eachSource, run: checkRemovals, monitored: true},

@@ -58,6 +58,7 @@ var headlines = map[inspect.Code]wording.Headline{
 	SourceSequence:    {Title: "Outbox sequence restarted", Detail: "new events of {} get the IDs of old ones, and are not sent"},
 	SourceUnfinished:  {Title: "Setup unfinished", Detail: "{} is not sending events yet"},
 	SourceUnused:      {Title: "No destination", Detail: "some events of {} go nowhere"},
+	SourceRepeats:     {Title: "Unsafe rules for repeats", Detail: "an event of {} can take effect twice, or be ignored"},
 	RolePrivileges:    {Title: "Permission missing", Detail: "Ebb's database role lacks access to {}"},
 	WebhookMissing:    {Title: "Webhook missing", Detail: "{} no longer says where to post outcomes"},
 	EventsMissed:      {Title: "Events missed", Detail: "{} did not receive some events"},

@@ -245,7 +245,7 @@ func TestStatus_SaysWhatRecoveryOfSourceFound(t *testing.T) {
 
 func TestStatus_ConfirmsRepairWithNewEvent(t *testing.T) {
 	t.Parallel()
-	f := newSourceFixture(t, "aggregate: trip\ntopic: Trips\ncreated_by: Booked")
+	f := newSourceFixture(t, "aggregate: trip\ntopic: Trips\ncreated_by: Booked\nunique_by: {Booked: once}")
 	f.exec(`INSERT INTO ebb.destinations (name, version, hash, spec, aggregate, event_types, rules)
 		VALUES ('pay', 1, '', '', 'trip', '{Booked}', '{}')`)
 	produce := func(at time.Time) {

@@ -23,6 +23,7 @@ var mayWarn = map[string]string{
 	"database.go replicationFindings":  "the slot is intact",
 	"database.go storeFindings":        "the server has not failed",
 	"replication.go reportReplication": "no record has been lost",
+	"repeats.go checkRepeats":          "every order runs as its files say, and an error would fail the deployment that upgrades Ebb",
 	"slot.go slotFindings":             "a slot that is behind still delivers every row",
 	"horizon.go finding":               "a slow vacuum only delays",
 

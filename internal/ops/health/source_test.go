@@ -167,7 +167,7 @@ func scrape(t *testing.T, ops *lifecycle.Ops) string {
 
 func TestStatus_ReportsExternalTopic(t *testing.T) {
 	t.Parallel()
-	f := newSourceFixture(t, "aggregate: trip\ntopic: Trips\ncreated_by: Booked", "aggregate: ride\ntopic: Rides")
+	f := newSourceFixture(t, "aggregate: trip\ntopic: Trips\ncreated_by: Booked\nunique_by: {Booked: once}", "aggregate: ride\ntopic: Rides")
 	require.Contains(t, f.source("ride"), "topic Rides does not exist")
 	require.Contains(t, f.source("trip"), "no destination subscribes to Booked")
 

@@ -28,6 +28,9 @@ type Proposal struct {
 	Reason string `json:"reason"`
 }
 
+// HasRule reports whether the rows support a rule.
+func (p Proposal) HasRule() bool { return p.Rule != "" }
+
 // ProposeUniqueBy proposes a rule for each event type that has none: first the creates, then the cancels, and
 // then the other types in recent rows. It needs no rows, and treats an unreadable table or topic as empty.
 //
@@ -114,24 +117,16 @@ func proposeForCreate(eventType string, events []row) (rule sources.UniqueRule, 
 	return wholePayload, "found no ID in recent rows; " + effectOfWholePayload
 }
 
-// proposeForChange proposes the rule for a change, given its rows. Nothing else stops a repeated capture or refund, so it
-// reports false rather than propose a rule that compares a volatile member.
+// proposeForChange proposes the rule for a change, given its rows. It reports false unless they have an ID for the event,
+// because any other rule may drop one: $ the second of two equal returns, and once a second parcel.
 func proposeForChange(rows []row) (rule sources.UniqueRule, reason string, found bool) {
 	if own, _ := fittingIDs(rows); len(own) > 0 {
 		return own[0], reasonForID, true
 	}
-	// Here, a timestamp counts as a difference. It may be all that tells the charges of two months apart.
-	happensOnce := len(compare(once, rows).repeats) == len(compare(wholePayload, rows).repeats)
-	if happensOnce && countAggregates(rows) >= minAggregatesForOnce {
-		return once, reasonForOnce(rows), true
-	}
-	if slices.ContainsFunc(rows, func(r row) bool { return contentOf(r).hasVolatile }) {
-		return sources.UniqueRule{}, "$ would miss a repeat with a new timestamp or message ID; " + adviseRule(rows), false
-	}
-	return wholePayload, "found no ID in recent rows; " + effectOfWholePayload, true
+	return sources.UniqueRule{}, "found no ID of the event in recent rows; " + adviseRule(rows), false
 }
 
-// adviseRule says how to recognize repeats whose volatile members differ, given the rows of their event type.
+// adviseRule says how to recognize repeats without comparing whole payloads, given the rows of their event type.
 func adviseRule(rows []row) string {
 	own, others := fittingIDs(rows)
 	if len(own) > 0 {

@@ -35,10 +35,10 @@ func TestProposeUniqueBy(t *testing.T) {
 		},
 		"one ID for two items": {
 			rows: `VALUES ('a', 'returned', '{"itemId": 1, "returnId": 7}'), ('a', 'returned', '{"itemId": 2, "returnId": 7}')`,
-			want: "placed=$ canceled=id returned=$",
+			want: "placed=$ canceled=id returned=",
 		},
 		"a row without the ID": {
-			rows: `VALUES ('a', 'returned', '{"returnId": 7}'), ('b', 'returned', '{}')`, want: "placed=$ canceled=id returned=$",
+			rows: `VALUES ('a', 'returned', '{"returnId": 7}'), ('b', 'returned', '{}')`, want: "placed=$ canceled=id returned=",
 		},
 		"a repeat with a new timestamp": {
 			rows: `VALUES ('a', 'returned', '{"returnId": 7, "sentAt": 1}'), ('a', 'returned', '{"returnId": 7, "sentAt": 2}')`,
@@ -49,15 +49,18 @@ func TestProposeUniqueBy(t *testing.T) {
 			want: "placed=$ canceled=id shipped=$.data.shipment.id",
 		},
 		"the key of a payment": {
-			rows: `VALUES ('a', 'returned', '{"payment": {"idempotencyKey": "k"}}')`, want: "placed=$ canceled=id returned=$",
+			rows: `VALUES ('a', 'returned', '{"payment": {"idempotencyKey": "k"}}')`, want: "placed=$ canceled=id returned=",
 		},
 		"the ID of a carrier": {
-			rows: `SELECT n::text, 'shipped', '{"shipping": {"id": "ups"}}' FROM generate_series(1, 2) n`, want: "placed=$ canceled=id shipped=$",
+			rows: `SELECT n::text, 'shipped', '{"shipping": {"id": "ups"}}' FROM generate_series(1, 2) n`, want: "placed=$ canceled=id shipped=",
 		},
 		"a change that names its attempt": {
 			rows: `VALUES ('a', 'moved', '{"attemptId": 7, "startsAt": 1}')`, want: "placed=$ canceled=id moved=",
 		},
 		"a timestamp and no ID": {rows: `VALUES ('a', 'returned', '{"itemId": 1, "ts": 1}')`, want: "placed=$ canceled=id returned="},
+		"one shipment for each order": {
+			rows: `SELECT n::text, 'shipped', '{}' FROM generate_series(1, 20) n`, want: "placed=$ canceled=id shipped=",
+		},
 		"monthly charges": {
 			rows: `SELECT n::text, 'renewed', '{"dueAt": ' || m || '}' FROM generate_series(1, 20) n, generate_series(1, 2) m`,
 			want: "placed=$ canceled=id renewed=",
@@ -71,7 +74,7 @@ func TestProposeUniqueBy(t *testing.T) {
 			rows: manyOrders + ` UNION ALL VALUES ('1', 'canceled', '{}'), ('1', 'placed', '{"customerId": 1, "ts": 2}')`,
 			want: "placed=$ canceled=id",
 		},
-		"the aggregate's ID": {rows: `VALUES ('a', 'booked', '{"bookingId": "a"}')`, want: "placed=$ canceled=id booked=$"},
+		"the aggregate's ID": {rows: `VALUES ('a', 'booked', '{"bookingId": "a"}')`, want: "placed=$ canceled=id booked="},
 	} {
 		exec(t, cfg, "DELETE FROM outbox")
 		if c.rows != "" {

@@ -81,12 +81,6 @@ func (d *Draft) Text() []byte {
 	return []byte(b.String())
 }
 
-// Adopts reports whether a proposal takes effect in the file. Those for changes are only comments, because
-// most changes need no rule, and a wrong one would ignore events.
-func (d *Draft) Adopts(p mapping.Proposal) bool {
-	return slices.Contains(d.CreatedBy, p.EventType) || slices.Contains(d.CanceledBy, p.EventType)
-}
-
 // writeIgnore proposes the other types in the table, but only as a comment, because one of them may be a cancel.
 func (d *Draft) writeIgnore(b *strings.Builder) {
 	b.WriteString(`
@@ -103,13 +97,14 @@ func (d *Draft) writeIgnore(b *strings.Builder) {
 	fmt.Fprintf(b, "# ignore: %s\n", cmp.Or(quoteList(others), "EVENT_TYPE"))
 }
 
+// writeUniqueBy writes a placeholder as a comment, because its type may need no rule. If it does, a check asks for one.
 func (d *Draft) writeUniqueBy(b *strings.Builder) {
 	b.WriteString(`
 # When two rows of one aggregate are the same event, so that only the first causes calls: if they have equal
 # values at a JSONPath ($ is the whole payload), always (once), or only if they have the same event ID (id).
-# Creates need a rule, and so do the events that a follow-up receives, such as a capture or a refund.
+# Creates and cancels need a rule, and so does every event that leads to a call other than a notice.
 `)
-	if len(d.UniqueBy) == 0 && !slices.ContainsFunc(d.Proposals, d.Adopts) {
+	if len(d.UniqueBy) == 0 && !slices.ContainsFunc(d.Proposals, mapping.Proposal.HasRule) {
 		b.WriteString("# ")
 	}
 	b.WriteString("unique_by:\n")
@@ -117,15 +112,11 @@ func (d *Draft) writeUniqueBy(b *strings.Builder) {
 		fmt.Fprintf(b, "  %s: %s\n", quote(eventType), quote(d.UniqueBy[eventType]))
 	}
 	for _, p := range d.Proposals {
-		if p.Rule == "" {
-			fmt.Fprintf(b, "  # %s: RULE # no proposal: %s\n", quote(p.EventType), p.Reason)
-			continue
+		if p.HasRule() {
+			fmt.Fprintf(b, "  %s: %s # a proposal to verify: %s\n", quote(p.EventType), quote(p.Rule), p.Reason)
+		} else {
+			fmt.Fprintf(b, "  # %s: %s # %s\n", quote(p.EventType), sources.Placeholder, p.Reason)
 		}
-		prefix := "  # "
-		if d.Adopts(p) {
-			prefix = "  "
-		}
-		fmt.Fprintf(b, "%s%s: %s # a proposal to verify: %s\n", prefix, quote(p.EventType), quote(p.Rule), p.Reason)
 	}
 	if len(d.UniqueBy) == 0 && len(d.Proposals) == 0 {
 		b.WriteString("#   EVENT_TYPE: $.attemptId\n")

@@ -47,6 +47,7 @@ const (
 	Typo      = "typo"      // the file has an unknown key
 	Conflict  = "conflict"  // the destination's file is valid on its own, but claims the name of another file
 	Forgotten = "forgotten" // the file of an active destination is missing
+	Unruled   = "unruled"   // the source file has no rule for repeats, except that of the create
 )
 
 // Cards. The provider accepts any other value at once.

@@ -2,4 +2,4 @@ aggregate: order
 topic: orders
 created_by: placed
 canceled_by: canceled
-unique_by: { placed: once, canceled: once }
+unique_by: { placed: once, canceled: once, noted: id }

@@ -1,0 +1,32 @@
+package health
+
+import (
+	"context"
+	"strings"
+
+	"github.com/ebbline/ebb/internal/destinations"
+	"github.com/ebbline/ebb/internal/ops/inspect"
+	"github.com/ebbline/ebb/internal/wording/suggest"
+)
+
+// SourceRepeats is the code of a source whose registered files would be refused for their rules in unique_by.
+const SourceRepeats inspect.Code = "source.repeats"
+
+// checkRepeats reports a source that an earlier release has registered without the rules that are required now.
+// That is only a warning, so that it does not fail the deployment which upgrades Ebb.
+func checkRepeats(ctx context.Context, p *probe) error {
+	versions, err := p.Store.Registry.Versions(ctx)
+	if err != nil {
+		return err
+	}
+	var messages []string
+	for _, problem := range destinations.CheckRepeats(p.source.Spec, destinations.ActiveSpecs(versions)) {
+		messages = append(messages, problem.Message)
+	}
+	if len(messages) == 0 {
+		return nil
+	}
+	note := "correct unique_by in " + p.source.File + ", as " + suggest.Check().Code() + " advises; then " + suggest.ApplyUnlessWatched()
+	p.warn(SourceRepeats, suggest.Fix{Note: note}, "%s", strings.Join(messages, "; "))
+	return nil
+}
