@@ -24,8 +24,8 @@ type Aggregate struct {
 	//   - all creates, if one is open, compensated or being ingested, or CancelLimit is set
 	//   - for a transition that rejects a create or times it out, all sagas, because it undoes the
 	//     lifecycle
-	//   - for Ingest, the latest saga that has been sent to the destination, which may supersede
-	//     the event
+	//   - for Ingest, the latest saga that has been sent to the destination under each of its
+	//     names, which may supersede the event
 	//   - sagas that outlive their create
 	//   - sagas with a given-up call, and then all sagas if a step may depend on an earlier event
 	//   - for EarlierSuccess, all creates and the saga that it returns
@@ -47,13 +47,16 @@ type Aggregate struct {
 	emissions []Emission
 }
 
-// Policy holds the parts of a source file that affect transitions or the status.
+// Policy holds the parts of a source's latest files that affect transitions or the status.
 type Policy struct {
 	// HasCreates reports whether the source has create events.
 	HasCreates bool
 	// KeepAfterPivot keeps an aggregate that is canceled after a pivot, instead of asking an
 	// operator.
 	KeepAfterPivot bool
+	// PivotEvents lists the event types that have Rules.PivotEvent in the latest version of a
+	// destination.
+	PivotEvents []string
 }
 
 // Saga tracks the execution of the plan for one event of an aggregate.

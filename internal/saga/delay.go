@@ -141,7 +141,7 @@ func (a *Aggregate) CompareCancelTime(limit int64, writtenAt Instant) {
 	for _, scope := range a.cancelScopes() {
 		covered := coveredBy(scope, limit)
 		isUndecided := len(covered) > 0 && covered[0].PivotCancelLimit == 0
-		if isUndecided && werePivotsDelayedAt(scope, limit, writtenAt) {
+		if isUndecided && a.werePivotsDelayedAt(scope, limit, writtenAt) {
 			covered[0].CanceledBeforePivotDue = true
 		}
 	}
@@ -149,8 +149,8 @@ func (a *Aggregate) CompareCancelTime(limit int64, writtenAt Instant) {
 
 // werePivotsDelayedAt reports whether the scope has a pivot that was not yet due at the time of a
 // cancel, and none that may have come before that cancel.
-func werePivotsDelayedAt(scope []*Saga, limit int64, at Instant) bool {
-	if slices.ContainsFunc(scope, func(s *Saga) bool { return s.isPivotEvent() && s.precedesCancel(limit) }) {
+func (a *Aggregate) werePivotsDelayedAt(scope []*Saga, limit int64, at Instant) bool {
+	if slices.ContainsFunc(scope, func(s *Saga) bool { return a.Policy.StopsCancel(s) && s.precedesCancel(limit) }) {
 		return false
 	}
 	sagas := forward(scope)

@@ -42,7 +42,7 @@
 // A later event does not wait for an earlier one as a whole. Ordinarily, its steps wait only as
 // follows (G8, wait.go):
 //
-//   - Every step waits for the earlier events' calls to its own destination.
+//   - Every step waits for the earlier events' calls to its own destination, under any of its names.
 //   - A step depends on an earlier event if Rules.After names a destination that has no step in its
 //     own saga. It then also waits for the earlier events' calls to all other destinations, except
 //     for those that have Rules.IgnoreRejections and that it does not name.

@@ -72,7 +72,7 @@ func (a *Aggregate) SkipStep(env Env, id ID, dest string, dir Direction, reason 
 // waitsForOtherDestination reports whether step t of s waits for a step of another destination.
 func (a *Aggregate) waitsForOtherDestination(s *Saga, t *Step) bool {
 	for w := range a.Waits(s, t) {
-		if w.Kind == ForStep && w.Step.Dest != t.Dest {
+		if w.Kind == ForStep && !w.Step.sharesDestination(t) {
 			return true
 		}
 	}

@@ -161,8 +161,11 @@ func (a *Aggregate) claimedAfter(s *Saga, t *Step) *Saga {
 	if t.Seq != 0 {
 		return nil
 	}
+	wasClaimed := func(later *Step) bool {
+		return later.Dir == Do && later.sharesDestination(t) && (later.Epoch > 0 || later.State == Succeeded)
+	}
 	for _, x := range a.Sagas {
-		if l := x.Step(t.Dest, Do); l != nil && before(s, x) && (l.Epoch > 0 || l.State == Succeeded) {
+		if before(s, x) && slices.ContainsFunc(x.Steps, wasClaimed) {
 			return x
 		}
 	}

@@ -89,6 +89,11 @@ func (t *Step) isNamed(name string) bool {
 	return t.Dest == name || slices.Contains(t.Rules.LaterNames, name)
 }
 
+// sharesDestination reports whether two steps call the same destination, under any of its names.
+func (t *Step) sharesDestination(other *Step) bool {
+	return t.isNamed(other.Dest) || other.isNamed(t.Dest)
+}
+
 // OwnSuccess returns the saga's own call to the named destination if it has succeeded, or nil. The
 // call may have been made under a former name, and may be in the middle of a resend.
 func (s *Saga) OwnSuccess(name string) *Step {

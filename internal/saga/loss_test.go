@@ -90,7 +90,7 @@ func (w *world) undoing() bool {
 // subset.
 func (w *world) pivots() bool {
 	for d := range w.b.rules {
-		if w.rules[d].Pivot {
+		if w.rules[d].IsPivot() {
 			return true
 		}
 	}
@@ -267,7 +267,7 @@ func (w *world) isDecidedByLostCall(s *saga.Saga, t *saga.Step, x *saga.Saga, lo
 	if w.loss != lossHappened || t.Dir != saga.Do || lost.State.Terminal() || !lost.InDoubt() && lost.State != saga.Calling {
 		return false
 	}
-	decidesCancel := isForward(s) && w.cancels(x) && lost.Rules.Pivot
+	decidesCancel := isForward(s) && w.cancels(x) && lost.Rules.IsPivot()
 	precedes := x.Version < s.Version || x == s && w.comesAfter(eventIndex(s), destIndex(t.Dest), destIndex(lost.Dest))
 	return decidesCancel || t.InDoubt() && precedes
 }

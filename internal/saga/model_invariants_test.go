@@ -13,7 +13,7 @@ func (w *world) dependsOn(p, q undoUnit) bool {
 	if p == q || p.e < q.e || pt == nil || qt == nil || pt.Seq > 0 && qt.Seq > 0 && pt.Seq < qt.Seq {
 		return false
 	}
-	if p.e > q.e && p.d == q.d {
+	if p.e > q.e && w.isSameDestination(p.d, q.d) {
 		return true
 	}
 	return w.comesAfter(p.e, p.d, q.d)
@@ -140,13 +140,13 @@ func (w *world) doAllowed(s *saga.Saga, me undoUnit) string {
 		if x.State == saga.Compensating {
 			continue
 		}
-		u := stepOf(x, me.d, undo)
-		if w.holds(stepOf(x, me.d, do)) || u != nil && !u.State.Terminal() {
+		u := w.stepAtAnyName(x, me.d, undo)
+		if w.holds(w.stepAtAnyName(x, me.d, do)) || u != nil && !u.State.Terminal() {
 			return "G8: " + me.String() + " is claimed while " + undoUnit{e, me.d}.String() + " is open"
 		}
 	}
 	for x := me.e + 1; x < len(w.b.plans) && stepOf(s, me.d, do).Seq == 0; x++ {
-		if t := w.step(x, me.d, do); t != nil && t.Epoch > 0 {
+		if t := w.step(x, w.nameIn(x, me.d), do); t != nil && t.Epoch > 0 {
 			return "G8: " + me.String() + " is claimed after " + undoUnit{x, me.d}.String()
 		}
 	}
@@ -175,7 +175,7 @@ func (w *world) deliverDo(e, d int) {
 		return
 	}
 	for x := e + 1; x < len(w.b.plans) && w.resends == 0; x++ {
-		if w.did[x][d] > 0 {
+		if w.did[x][w.nameIn(x, d)] > 0 {
 			w.violate("G8: %s was done after %s", undoUnit{e, d}, undoUnit{x, d})
 		}
 	}
@@ -474,7 +474,7 @@ func (w *world) blocks(x, s *saga.Saga) bool {
 	}
 	for _, t := range s.Steps {
 		d := destIndex(t.Dest)
-		if t.State == saga.Waiting && (w.holds(stepOf(x, d, do)) || w.delaysLaterEvent(x, s, t)) {
+		if t.State == saga.Waiting && (w.holds(w.stepAtAnyName(x, d, do)) || w.delaysLaterEvent(x, s, t)) {
 			return true
 		}
 	}

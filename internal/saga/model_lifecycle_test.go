@@ -69,7 +69,7 @@ func (w *world) hasPivotEvent(e int, below int64) bool {
 	first, end := w.cancelScopeOf(e)
 	for x := first; x < end && version(x) < below; x++ {
 		s := w.saga(x)
-		if s != nil && isPivotEvent(s) {
+		if s != nil && (isPivotEvent(s) || w.isLaterPivotEvent(s)) {
 			return true
 		}
 	}
@@ -78,6 +78,11 @@ func (w *world) hasPivotEvent(e int, below int64) bool {
 
 func isPivotEvent(s *saga.Saga) bool {
 	return s.Kind != saga.Repeat && hasPivot(s, func(t *saga.Step) bool { return t.Rules.PivotEvent })
+}
+
+// isLaterPivotEvent reports whether a file that was added after the event of s makes it a pivot event.
+func (w *world) isLaterPivotEvent(s *saga.Saga) bool {
+	return s.Kind == saga.Change && len(w.b.policy.PivotEvents) > 0
 }
 
 // isLive reports whether the API has the effect of event e at destination d.
@@ -185,7 +190,7 @@ func (w *world) checkUndoAllowed(e, d int) {
 			}
 			// A pivot that lost to a rejection protects nothing. One that timed out still protects the earlier events.
 			hasLost := w.rejected(w.saga(x)) && (x == e || !w.saga(x).TimedOut)
-			if w.rules[y].Pivot && w.compensations == 0 && !hasLost {
+			if w.rules[y].IsPivot() && w.compensations == 0 && !hasLost {
 				w.violate("%s was undone after pivot %s, without a decision", undoUnit{e, d}, undoUnit{x, y})
 			}
 			wasFirst := w.step(x, y, do).Seq != 0 && w.step(x, y, do).Seq < w.step(e, d, do).Seq // e was sent later by an operator
@@ -275,7 +280,7 @@ func (w *world) checkProtected(s *saga.Saga) {
 }
 
 func hasPivot(s *saga.Saga, matches func(*saga.Step) bool) bool {
-	return slices.ContainsFunc(s.Steps, func(t *saga.Step) bool { return t.Dir == saga.Do && t.Rules.Pivot && matches(t) })
+	return slices.ContainsFunc(s.Steps, func(t *saga.Step) bool { return t.Dir == saga.Do && t.Rules.IsPivot() && matches(t) })
 }
 
 // checkPivotRan checks that the cancel does not stop the pivot of a change that precedes it, however slow
@@ -286,7 +291,7 @@ func (w *world) checkPivotRan(s *saga.Saga) {
 	}
 	first, _ := w.lifecycleOf(eventIndex(s))
 	for _, t := range s.Steps {
-		if t.Dir == saga.Do && t.Rules.Pivot && t.State == saga.Abandoned && !w.rejected(w.saga(first)) {
+		if t.Dir == saga.Do && t.Rules.IsPivot() && t.State == saga.Abandoned && !w.rejected(w.saga(first)) {
 			w.violate("the cancel overtook pivot %s", undoUnit{eventIndex(s), destIndex(t.Dest)})
 		}
 	}

@@ -22,7 +22,7 @@ func (w *world) omitQueued(m action) (omitted []*saga.Saga) {
 		}
 	}
 	for _, s := range slices.Backward(w.agg.Sagas) {
-		if t := stepOf(s, int(m.d), do); m.kind == actRead && t != nil && (t.Epoch > 0 || t.State == saga.Succeeded) {
+		if t := w.stepAtAnyName(s, int(m.d), do); m.kind == actRead && t != nil && (t.Epoch > 0 || t.State == saga.Succeeded) {
 			needed[s] = true
 			break
 		}

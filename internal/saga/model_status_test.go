@@ -92,7 +92,8 @@ func (w *world) whyUntimely(e, d, dir int) string {
 func (w *world) hasReasonToOutlastCancel() bool {
 	return slices.ContainsFunc(w.agg.Sagas, func(s *saga.Saga) bool {
 		wasAttempted := func(t *saga.Step) bool { return t.Seq != 0 || t.Epoch > 0 && t.Doubt != saga.HistoryInDoubt }
-		return hasPivot(s, func(t *saga.Step) bool { return s.Kind != saga.Create || t.Rules.PivotEvent || wasAttempted(t) })
+		protects := func(t *saga.Step) bool { return s.Kind != saga.Create || t.Rules.PivotEvent || wasAttempted(t) }
+		return hasPivot(s, protects) || w.isLaterPivotEvent(s)
 	})
 }
 

@@ -42,7 +42,8 @@ func (w *world) justifies(s *saga.Saga, t *saga.Step, wait saga.Wait) bool {
 	case x == s:
 		return w.comesAfter(eventIndex(s), destIndex(t.Dest), destIndex(wait.Step.Dest)) && wait.Step.State != saga.Succeeded
 	}
-	return x.Version < s.Version && w.holds(wait.Step) && (wait.Step.Dest == t.Dest || w.delaysLaterEvent(x, s, t))
+	isSameDestination := w.isSameDestination(destIndex(wait.Step.Dest), destIndex(t.Dest))
+	return x.Version < s.Version && w.holds(wait.Step) && (isSameDestination || w.delaysLaterEvent(x, s, t))
 }
 
 // delaysUndo reports whether a step of saga x keeps the undo of me from starting (G7).

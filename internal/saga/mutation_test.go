@@ -172,7 +172,16 @@ func mutations() []mutation {
 			{"pivot.go", "return s.Kind != Repeat", "$0 && (!MUTATED || s.isForward())"},
 		}},
 		{"a restored cancel ignores a pivot event", checkout(pivotEvent, free, loss), []edit{
-			{"restore.go", "if e.isPivotEvent()", "$0 && !MUTATED"},
+			{"restore.go", "if a.Policy.StopsCancel(e)", "$0 && !MUTATED"},
+		}},
+		{"a cancel ignores a pivot that was added later", checkout(pivotAddedLater(capture)), []edit{
+			{"pivot.go", "t.Dir == Do && t.Rules.IsPivot()", "$0 && (t.Rules.Pivot || !MUTATED)"},
+		}},
+		{"a cancel ignores a pivot event that was added later", checkout(pivotEventAddedLater), []edit{
+			{"pivot.go", "slices.Contains(p.PivotEvents, s.EventType)", "$0 && !MUTATED"},
+		}},
+		{"an event overtakes one under a former name", orders(renamed([]int{0}, []int{1})), []edit{
+			{"lifecycle.go", "return t.isNamed(other.Dest)", "if MUTATED { return t.Dest == other.Dest }\n $0"},
 		}},
 		{"a pivot event fails with its create", checkout(pivotEvent, cancelAt(0)), []edit{
 			{"outlive_create.go", "if s.isPivotEvent()", "$0 && !MUTATED"},

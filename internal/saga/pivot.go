@@ -33,8 +33,15 @@ import (
 // A rejection or a timeout parks its step if compensation would undo a pivot; see reject. The saga
 // stays RUNNING until an operator retries the step, completes it manually, gives it up or
 // compensates the saga.
+//
+// A pivot that is added to the files also protects the orders that are already past it, because
+// their parcels have left just the same. See [Rules.IsPivot] and [Policy.StopsCancel].
 
-func (t *Step) isPivot() bool { return t.Dir == Do && t.Rules.Pivot }
+// IsPivot reports whether a call with these rules is a pivot, by its own version or by the latest
+// one. Only its own version decides what the call waits for.
+func (r *Rules) IsPivot() bool { return r.Pivot || r.PivotInLatest }
+
+func (t *Step) isPivot() bool { return t.Dir == Do && t.Rules.IsPivot() }
 
 // pastPivot reports whether a pivot of the saga has succeeded. One that is being resent keeps its
 // Seq.
@@ -46,6 +53,12 @@ func (s *Saga) pastPivot() bool {
 // its steps does not matter: a parcel has left even if its capture was skipped or rejected.
 func (s *Saga) isPivotEvent() bool {
 	return s.Kind != Repeat && slices.ContainsFunc(s.Steps, func(t *Step) bool { return t.isPivot() && t.Rules.PivotEvent })
+}
+
+// StopsCancel reports whether the event of s is a point of no return for a cancel, by the versions
+// of its steps or by the latest files. The saga needs no step for the file that says so.
+func (p Policy) StopsCancel(s *Saga) bool {
+	return s.isPivotEvent() || s.Kind == Change && slices.Contains(p.PivotEvents, s.EventType)
 }
 
 // isLifecyclePastPivot reports whether a pivot protects the lifecycle of s. A cancel that is
@@ -61,7 +74,7 @@ func (a *Aggregate) isLifecyclePastPivot(s *Saga) bool {
 			scope = append(scope, extra)
 		}
 	}
-	return slices.ContainsFunc(scope, (*Saga).isPivotEvent) || slices.ContainsFunc(forward(scope), (*Saga).pastPivot)
+	return slices.ContainsFunc(scope, a.Policy.StopsCancel) || slices.ContainsFunc(forward(scope), (*Saga).pastPivot)
 }
 
 // meetsPivot reports whether a pivot has a say in the cancel of the covered sagas.

@@ -43,6 +43,8 @@ type Rules struct {
 	// of the step. A cancel that follows such an event never compensates on its own. It requires
 	// Pivot.
 	PivotEvent bool `json:",omitempty"`
+	// PivotInLatest indicates that the destination's latest version has Pivot; see [Rules.IsPivot].
+	PivotInLatest bool `json:"-"`
 	// Window and KeysAcrossCredentials are part of the [KeyPolicy].
 	Window                time.Duration
 	KeysAcrossCredentials bool `json:",omitempty"`

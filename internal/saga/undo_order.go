@@ -89,7 +89,7 @@ func (p undoUnit) dependsOn(q undoUnit) bool {
 	if p.saga == q.saga {
 		return p.do.Dest != q.do.Dest && p.saga.runsAfter(p.do, q.do)
 	}
-	return before(q.saga, p.saga) && (p.do.Dest == q.do.Dest || p.saga.runsAfter(p.do, q.do))
+	return before(q.saga, p.saga) && (p.do.sharesDestination(q.do) || p.saga.runsAfter(p.do, q.do))
 }
 
 // unblocked returns the pending units that are not stuck and do not transitively wait for a stuck

@@ -139,8 +139,8 @@ func (s *Saga) followsStep(t, earlier *Step) bool {
 		return false
 	}
 
-	// Each destination receives an aggregate's events in order (G8).
-	if earlier.Dest == t.Dest {
+	// Each destination receives an aggregate's events in order (G8), even across a rename.
+	if earlier.sharesDestination(t) {
 		return true
 	}
 

@@ -337,7 +337,7 @@ func (w *world) env() saga.Env {
 // past reports whether a pivot of the saga has succeeded.
 func (w *world) past(s *saga.Saga) bool {
 	for _, t := range s.Steps {
-		if t.Dir == saga.Do && t.Seq != 0 && t.Rules.Pivot {
+		if t.Dir == saga.Do && t.Seq != 0 && t.Rules.IsPivot() {
 			return true
 		}
 	}

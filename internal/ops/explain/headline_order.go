@@ -119,7 +119,7 @@ func hasSucceeded(t sagastore.StepView) bool {
 	return t.State == saga.Succeeded && !t.HasConflict()
 }
 
-func isPivot(t sagastore.StepView) bool { return !isUndo(t) && t.Rules.Pivot }
+func isPivot(t sagastore.StepView) bool { return !isUndo(t) && t.Rules.IsPivot() }
 
 func compensatesOnTimeout(t sagastore.StepView) bool {
 	return !isUndo(t) && t.Rules.CompensateOnTimeout

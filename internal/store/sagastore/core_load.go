@@ -219,8 +219,8 @@ func (u *unitOfWork) queuePartialLoad(b *pgx.Batch, l *load, keys []Key) {
 		for _, n := range u.needs[k] {
 			if n.claimedAt == "" {
 				from[i] = min(from[i], n.from)
-			} else if v, known := earliest[n.claimedAt]; !known || n.from < v {
-				earliest[n.claimedAt] = n.from
+			} else {
+				u.lowerEarliest(earliest, n)
 			}
 			if !n.saga.IsZero() {
 				targets = append(targets, pgtype.UUID{Bytes: n.saga, Valid: true})
@@ -230,6 +230,16 @@ func (u *unitOfWork) queuePartialLoad(b *pgx.Batch, l *load, keys []Key) {
 		u.loadedFrom[k] = from[i]
 	}
 	b.Queue(partialLoadSQL, types, ids, from, targets, readers.types, readers.ids, readers.from, readers.destinations).Query(l.collect)
+}
+
+// lowerEarliest records the version from which a scope with claimedAt needs the sagas, under each name
+// of that destination.
+func (u *unitOfWork) lowerEarliest(earliest map[string]int64, scope loadScope) {
+	for _, name := range u.store.catalog.namesAcrossRenames(scope.claimedAt) {
+		if v, known := earliest[name]; !known || scope.from < v {
+			earliest[name] = scope.from
+		}
+	}
 }
 
 // readerScopes holds the scopes with claimedAt as columns.
@@ -359,6 +369,7 @@ func (u *unitOfWork) assemble(l *load) {
 		source := set.Get(k.Type)
 		a.agg.SeqBase = l.seq
 		a.agg.Policy = saga.Policy{HasCreates: len(source.CreatedBy) > 0, KeepAfterPivot: source.KeepsAfterPivot()}
+		a.agg.Policy.PivotEvents = u.store.catalog.pivotEventsOf(k.Type)
 	}
 	u.attach(l.rows)
 }

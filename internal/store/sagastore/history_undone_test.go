@@ -83,10 +83,6 @@ func TestLongHistory_EventsOfSecondCreateRun(t *testing.T) {
 // Without the shipment, the events that build on it would be dropped with the create.
 func TestLongHistory_EventsAfterCapturedShipmentRun(t *testing.T) {
 	t.Parallel()
-	isPivotEvent := func(r *saga.Rules) {
-		r.Pivot = true
-		r.PivotEvent = true
-	}
 	b := setup(t, dest("pay"), with(dest("capture"), isPivotEvent).on("OrderShipped"), dest("notify").on("OrderNoted"))
 	b.read("pay", orderEvent(1, "OrderCreated"))
 	b.do("pay", declined)

@@ -63,6 +63,7 @@ type catalog struct {
 	names          []string              // sorted
 	versions       map[string][]*Version // by name, ascending
 	spanning       map[string]bool       // see Registry.SpansEvents
+	pivotEvents    map[string][]string   // by source
 	sources        sources.Set
 	sourceVersions map[sourceTopic][]sourceVersion
 	withPriorRows  []string // the sources that have rows from before them
@@ -109,7 +110,7 @@ func (c *catalog) refresh(ctx context.Context, from pgsession.Database, stale in
 		byName[v.Name] = append(byName[v.Name], v)
 		revision++
 	}
-	setLaterNames(byName)
+	applyLaterVersions(byName)
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	revision += latest + latestSource
@@ -117,6 +118,7 @@ func (c *catalog) refresh(ctx context.Context, from pgsession.Database, stale in
 		c.names = slices.Sorted(maps.Keys(byName))
 		c.versions = byName
 		c.spanning = spanningSources(byName)
+		c.pivotEvents = pivotEventsBySource(byName)
 		c.sources = set
 		c.revision = revision
 		c.sourceVersions = versionsByTopic(c.ns, set)

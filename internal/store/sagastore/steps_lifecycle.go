@@ -37,17 +37,6 @@ func alwaysReceived(versions []*Version, v *Version) bool {
 	return len(versions) > 0 && !slices.ContainsFunc(versions[first:], lacksType)
 }
 
-// setLaterNames sets Rules.LaterNames in the versions of each renamed destination.
-func setLaterNames(byName map[string][]*Version) {
-	for name, versions := range byName {
-		for _, former := range versions[len(versions)-1].FormerNames {
-			for _, v := range byName[former] {
-				v.Rules.LaterNames = append(v.Rules.LaterNames, name)
-			}
-		}
-	}
-}
-
 // allNames returns a destination's name, followed by those that it had before.
 func (c *catalog) allNames(name string) []string {
 	c.mu.RLock()

@@ -395,10 +395,6 @@ func TestIngest_PivotEventOutlivesRejectedCreate(t *testing.T) {
 	for name, whole := range map[string]int{"full load": 1 << 20, "partial load": 0} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			isPivotEvent := func(r *saga.Rules) {
-				r.Pivot = true
-				r.PivotEvent = true
-			}
 			b := setup(t, dest("authorize"), with(dest("capture", "authorize"), isPivotEvent).on("OrderShipped"),
 				dest("refund", "capture").on("ItemReturned"))
 			b.histories.whole = whole
