@@ -232,6 +232,35 @@ func TestInDoubt_LookedUpOnceKeyIsLost(t *testing.T) {
 	require.Equal(t, "charge", b.ledger("expired"))
 }
 
+func TestInDoubt_NotResentOverAnotherConnection(t *testing.T) {
+	t.Parallel()
+	const settings = "idempotent: true\n" + ledgerUndo
+	b := startLedger(t, settings)
+	loseCharge := func(aggregate string) string {
+		id := b.order(aggregate, lostResponse)
+		b.until(func() (bool, string) { return b.posts(aggregate) > 0, "the charge was not sent" })
+		return id
+	}
+
+	rotated := loseCharge("rotated")
+	b.setToken("second-token")
+	b.awaitSagaState(rotated, "RUNNING", "the credential has changed")
+	b.completeOrder("new")
+
+	moved := loseCharge("moved")
+	b.update(strings.Replace(ledgerFile(settings), "${env:WORLD_URL}", strings.Replace(b.url, "127.0.0.1", "localhost", 1), 1))
+	b.awaitSagaState(moved, "RUNNING", "the address has changed")
+
+	b.Heal("")
+	b.update(ledgerFile(settings))
+	b.confirm("saga", "retry", moved)
+	b.confirm("saga", "record", "happened", rotated, "bank")
+	b.awaitSagaState(moved, "COMPLETED")
+	b.awaitSagaState(rotated, "COMPLETED")
+	require.Equal(t, "charge", b.ledger("rotated"))
+	require.Equal(t, "charge", b.ledger("moved"))
+}
+
 func TestInDoubt_OnlyUndoIsIdempotent(t *testing.T) {
 	t.Parallel()
 	b := startLedger(t, "undo: { method: POST, url: /refund, idempotent: true, "+okResult+" }\n")
