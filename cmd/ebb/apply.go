@@ -56,7 +56,8 @@ type applyCmd struct {
 func (applyCmd) Help() string {
 	return `Compares all files with the registered state, and applies sources, then Debezium connectors (if --connect is set), then
 destinations. Running services pick up the changes without a restart. The files always win, so applying old files rolls
-back. Events written before a source or destination was added are not delivered to it.
+back. A destination does not receive the events from before it. If a new source's table has rows, the command prints
+their count, and "ebb status" reports them until you decide about them with "ebb source backfill".
 
 A source's file and its destinations' files are checked together. While one is invalid or refused, or an active
 destination's file is missing, none of their changes is applied, and the previous versions keep running. The command

@@ -16,6 +16,7 @@ import (
 	"github.com/ebbline/ebb/internal/cdc/relay"
 	"github.com/ebbline/ebb/internal/kafka/auth"
 	"github.com/ebbline/ebb/internal/ops/apply"
+	"github.com/ebbline/ebb/internal/ops/backfill"
 	"github.com/ebbline/ebb/internal/ops/bulk"
 	"github.com/ebbline/ebb/internal/ops/inspect"
 	"github.com/ebbline/ebb/internal/ops/mapping"
@@ -74,7 +75,7 @@ func exitCode(err error) int {
 		cmderr.Is[*recovery.NoConnectorError](err):
 		return exitNotFound
 	case bulk.IsRejected(err), cmderr.Is[*dbidentity.RejectedError](err), cmderr.Is[*dbidentity.BusyError](err),
-		errors.Is(err, provision.ErrRejected), cmderr.Is[*cdc.GapError](err),
+		errors.Is(err, provision.ErrRejected), errors.Is(err, backfill.ErrUnfinished), cmderr.Is[*cdc.GapError](err),
 		errors.Is(err, sagastore.ErrUnreleasedSchema), errors.Is(err, sagastore.ErrServicesRunning), cmderr.Is[*migrate.ChangedError](err),
 		errors.Is(err, recovery.ErrContradicted), errors.Is(err, retention.ErrIncomplete), cmderr.Is[*cmderr.RejectedError](err):
 		return exitRejected

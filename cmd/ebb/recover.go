@@ -1,7 +1,6 @@
 package main
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"io"
@@ -11,7 +10,7 @@ import (
 
 	"github.com/ebbline/ebb/cmd/internal/cmderr"
 	"github.com/ebbline/ebb/cmd/internal/setup"
-	"github.com/ebbline/ebb/internal/ops/health"
+	"github.com/ebbline/ebb/debezium/connector"
 	"github.com/ebbline/ebb/internal/recovery"
 	"github.com/ebbline/ebb/internal/recovery/republish"
 	"github.com/ebbline/ebb/internal/sources"
@@ -27,9 +26,9 @@ type recoverCmd struct {
 	DryRun      bool          `help:"Report what was lost, and look up recent outbox rows in Kafka, without changing anything. Some losses are found only while applying." name:"dry-run" xor:"dry"`
 	Reason      string        `help:"Reason to record in the audit log." placeholder:"TEXT"`
 	Since       time.Time     `help:"Republish events since this time, even if no loss is detected. Applies to Ebb's own database unless --source is set. With --dry-run, also compare the rows of all outboxes since this time. Accepts ${times}." placeholder:"TIME"`
-	Backfill    []string      `help:"Also send the rows written before this source was added, or with --source only those since --since. Destinations are called as for new events." placeholder:"SOURCE"`
+	Backfill    []string      `help:"Also send the rows written before this source was added, or with --source only those since --since. Unlike ebb source backfill, this asks for no confirmation." placeholder:"SOURCE"`
 	NothingLost bool          `help:"Assert that no commits were lost, as after a planned switchover, so no step is in doubt. Rejected if Kafka shows otherwise." xor:"loss"`
-	AcceptLoss  bool          `help:"Acknowledge the listed losses and let services resume. Applies to Ebb's own database unless --source is set. If that source needs no other recovery, accept the loss of the rows written while it was removed." xor:"loss,dry"`
+	AcceptLoss  bool          `help:"Acknowledge the listed losses and let services resume. Applies to Ebb's own database unless --source is set." xor:"loss,dry"`
 	Takeover    string        `help:"Take Kafka over from the database at this address, which is shut out permanently. Its services will stop. Without this flag, the command prints the address if it needs one. Pass none if no database owns Kafka." placeholder:"ADDRESS" nonempty:""`
 	Foreign     string        `help:"Pass import to restore the results of another database that has used this Kafka cluster, so that its calls count as made. Never import those of a copy." name:"foreign-results" placeholder:"CHOICE"`
 	InFlight    time.Duration `help:"Maximum time that a sent request can remain in flight." default:"${in_flight}"`
@@ -77,9 +76,9 @@ disables the trigger or rule, and exits 1.
 
 If the command lacks the encryption key of a lost result or of the newest stored event, it restores nothing and exits 1.
 
-Rows written before their source was added, or older than the retention period, are not republished. If a row's age or
-its order within its aggregate is unknown, its event is held. The aggregate then waits, with any new events, until you
-retry or dismiss the event with "ebb dlq". The rest of the source resumes.
+Rows that are older than the retention period are not republished. Those from before their source are left to
+"ebb source backfill". If a row's age or its order within its aggregate is unknown, its event is held. The aggregate then
+waits, with any new events, until you retry or dismiss the event with "ebb dlq". The rest of the source resumes.
 
 If the Kafka Connect URL is set, the connector of a source that needs a repair is stopped, and its offsets are deleted. A
 connector that Kafka Connect has lost is created. Each stopped connector is resumed once its stream is complete, whoever
@@ -124,8 +123,7 @@ func (c *recoverCmd) Run(e *env) error {
 		return err
 	}
 	defer stop()
-	client, settings, err := connectorFlags{c.connectFlags, c.Set}.resolve(c.Namespace, c.Slot)
-	if err != nil {
+	if _, _, err := c.connectors(); err != nil { // before anything is migrated
 		return err
 	}
 	if err := c.migrate(e); err != nil {
@@ -143,9 +141,33 @@ func (c *recoverCmd) Run(e *env) error {
 		}
 		defer unlock()
 	}
-	cfg, err := c.config(e, s)
+	r, err := c.open(e, s)
 	if err != nil {
 		return err
+	}
+	defer r.Close()
+	decisions := recovery.Decisions{AcceptLoss: c.AcceptLoss, Who: e.operator, Reason: c.Reason}
+	if c.Source != "" {
+		out, err := c.recoverSource(e.ctx, r, decisions)
+		return reportRecovery(e, c, out, err, c.printSource)
+	}
+	out, err := c.recoverAll(e, r, decisions)
+	return reportRecovery(e, c, out, err, c.print)
+}
+
+func (c *recoverCmd) connectors() (*connector.Client, connector.Settings, error) {
+	return connectorFlags{c.connectFlags, c.Set}.resolve(c.Namespace, c.Slot)
+}
+
+// open opens the recovery that the flags describe. Unless it is only previewed, the caller must hold its lock.
+func (c *recoverCmd) open(e *env, s *service.Session) (*recovery.Recovery, error) {
+	client, settings, err := c.connectors()
+	if err != nil {
+		return nil, err
+	}
+	cfg, err := c.config(e, s)
+	if err != nil {
+		return nil, err
 	}
 	cfg.Connect = client
 	settings.Kafka = s.Env.Kafka
@@ -155,19 +177,9 @@ func (c *recoverCmd) Run(e *env) error {
 	}
 	r, err := recovery.Open(e.ctx, cfg)
 	if err != nil {
-		return e.dialer(c.connFlags).KafkaError(err)
+		return nil, e.dialer(c.connFlags).KafkaError(err)
 	}
-	defer r.Close()
-	decisions := recovery.Decisions{AcceptLoss: c.AcceptLoss, Who: e.operator, Reason: c.Reason}
-	if c.Source != "" {
-		out, err := c.recoverSource(e.ctx, r, decisions)
-		if err == nil && c.AcceptLoss {
-			err = c.acceptMissedRows(e, s, out)
-		}
-		return reportRecovery(e, c, out, err, c.printSource)
-	}
-	out, err := c.recoverAll(e, r, decisions)
-	return reportRecovery(e, c, out, err, c.print)
+	return r, nil
 }
 
 func (c *recoverCmd) recoverAll(e *env, r *recovery.Recovery, d recovery.Decisions) (recovery.Result, error) {
@@ -195,22 +207,6 @@ func (c *recoverCmd) recoverSource(ctx context.Context, r *recovery.Recovery, d 
 		return plan.Preview(ctx), nil
 	}
 	return plan.Apply(ctx, d)
-}
-
-// acceptMissedRows accepts the loss of the rows that were written while the source was removed. If the recovery had
-// anything else to do, the operator probably meant that loss, so this one stays reported.
-func (c *recoverCmd) acceptMissedRows(e *env, s *service.Session, out *recovery.StreamResult) error {
-	if len(out.Reasons) > 0 || out.Err() != nil {
-		return nil
-	}
-	accepted, err := health.AcceptMissedRows(e.ctx, s.Pool, c.Source, e.auditInfo(cmp.Or(c.Reason, "no reason given")))
-	if err != nil {
-		return err
-	}
-	if accepted {
-		out.Notes = append(out.Notes, "the loss of the rows that were written while the source was removed is accepted")
-	}
-	return nil
 }
 
 // reportRecovery prints out unless the recovery has failed with err, and returns the command's error.

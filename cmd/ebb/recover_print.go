@@ -137,18 +137,22 @@ func (c *recoverCmd) printSource(w io.Writer, s *recovery.StreamResult) {
 		fmt.Fprintf(w, "rows %s: %d, of which %d new events that can cause calls; not sent: %d from before the source, %d past retention, "+
 			"%d held\n", republishVerb(s), s.Events, s.New, s.Prior, s.Expired, s.HeldCount)
 	}
-	printRows(w, "IN DOUBT", s.InDoubt)
-	printUnlisted(w, "rows in doubt", s.InDoubtCount-len(s.InDoubt))
-	printRows(w, "IN SLOT", s.InSlot)
-	printUnlisted(w, "rows in the slot", s.InSlotCount-len(s.InSlot))
-	printRows(w, "HELD", s.Held)
-	printUnlisted(w, "held events", s.HeldCount-len(s.Held))
+	printListedRows(w, s)
 	printLosses(w, s)
 	if s.Outcomes > 0 {
 		fmt.Fprintf(w, "outcomes resent: %d\n", s.Outcomes)
 	}
 	printConnectorState(w, s)
 	printComparison(w, s.Rows)
+}
+
+func printListedRows(w io.Writer, s *recovery.StreamResult) {
+	printRows(w, "IN DOUBT", s.InDoubt)
+	printUnlisted(w, "rows in doubt", s.InDoubtCount-len(s.InDoubt))
+	printRows(w, "IN SLOT", s.InSlot)
+	printUnlisted(w, "rows in the slot", s.InSlotCount-len(s.InSlot))
+	printRows(w, "HELD", s.Held)
+	printUnlisted(w, "held events", s.HeldCount-len(s.Held))
 }
 
 func describeWindow(window republish.Window) string {

@@ -43,7 +43,7 @@ type sourceAddCmd struct {
 
 func (sourceAddCmd) Help() string {
 	return `Inspects the table, infers its column mapping and writes NAME.yaml in the source directory. If Ebb is running, the file is
-applied immediately; otherwise, "ebb up" or "ebb apply" applies it. Rows written before that are not delivered.
+applied immediately; otherwise, "ebb up" or "ebb apply" applies it. Earlier rows wait for "ebb source backfill".
 
 Prints the ID, key and type that the mapping derives from the latest rows, and warns about any Ebb feature that the table
 cannot support. An unusable table, or a mapping that matches no recent row, is rejected before anything changes. If
@@ -132,7 +132,7 @@ func printAddedSource(w io.Writer, s *project.AddedSource) {
 		fmt.Fprintf(w, "wrote %s\n", s.Destination)
 	}
 	if s.Version > 0 {
-		fmt.Fprintf(w, "source %s added, version %d; existing events are not delivered\n", s.Source, s.Version)
+		fmt.Fprintf(w, "source %s added, version %d\n", s.Source, s.Version)
 	}
 	if s.Reader != "" {
 		fmt.Fprintf(w, "reader: %s\n", s.Reader)

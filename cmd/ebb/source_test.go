@@ -190,6 +190,8 @@ func TestInit_ProjectRunsWithoutSample(t *testing.T) {
 	p.awaitSaga("booking", "new", "COMPLETED")
 	require.True(t, queryBool(t, p.db,
 		"SELECT to_regnamespace('orders') IS NULL AND NOT EXISTS (SELECT FROM ebb.events WHERE aggregate_id = 'old')"))
+	p.awaitStatus("already had 1 row")
+	p.mustRun("source", "backfill", "booking", "--none", "--reason", "the old code has handled it", "--yes")
 	p.awaitStatus("No problems found")
 	require.Regexp(t, `(?m)^2 +new +placed +create`, p.mustRun("source", "show", "booking"))
 	_, stderr = p.requireExit(exitUsage, "run", "demo")

@@ -134,7 +134,7 @@ services:
       OTEL_EXPORTER_OTLP_ENDPOINT: # passed through from the host, for tracing
       OTEL_EXPORTER_OTLP_HEADERS:
     depends_on:
-      # Ebb does not deliver events that were written before their source was applied. A stack has either the
+      # Orders that are placed before their source is applied need an operator's decision. A stack has either the
       # monitor or `all`, and each starts only after that.
       monitor: { condition: service_started, required: false }
       all: { condition: service_healthy, required: false }

@@ -53,8 +53,8 @@ func reportProgress(ctx context.Context) {
 	}
 }
 
-// excludeRows replaces the source's excluded rows with those that are visible to snapshot.
-func (o Outbox) excludeRows(ctx context.Context, tx pgx.Tx, snapshot *pgx.Conn) error {
+// excludeRows replaces the source's excluded rows with those that are visible to snapshot, and counts them.
+func (o Outbox) excludeRows(ctx context.Context, tx pgx.Tx, snapshot *pgx.Conn, counter *priorCounter) error {
 	if _, err := tx.Exec(ctx, "DELETE FROM ebb.excluded_rows WHERE aggregate = $1", o.Spec.Aggregate); err != nil {
 		return err
 	}
@@ -67,9 +67,11 @@ func (o Outbox) excludeRows(ctx context.Context, tx pgx.Tx, snapshot *pgx.Conn) 
 		return err
 	}
 	var key []byte
+	var aggregate string
 	// ForEachRow returns the error
-	rows, _ := snapshot.Query(ctx, "SELECT "+RowKeySQL(o.Spec)+" FROM "+o.Spec.Outbox.Identifier())
-	_, err := pgx.ForEachRow(rows, []any{&key}, func() error {
+	rows, _ := snapshot.Query(ctx, "SELECT "+RowKeySQL(o.Spec)+", "+counter.aggregateSQL()+" FROM "+o.Spec.Outbox.Identifier())
+	_, err := pgx.ForEachRow(rows, []any{&key, &aggregate}, func() error {
+		counter.add(aggregate)
 		batch = append(batch, key...)
 		n := len(batch) / rowKeySize
 		if n%progressInterval == 0 {
@@ -83,7 +85,10 @@ func (o Outbox) excludeRows(ctx context.Context, tx pgx.Tx, snapshot *pgx.Conn) 
 	if err != nil {
 		return err
 	}
-	return flush()
+	if err := flush(); err != nil {
+		return err
+	}
+	return counter.store(ctx, tx)
 }
 
 // FindPriorRows returns the indexes of the keys whose rows predate a source. The keys are values of
@@ -98,8 +103,9 @@ func FindPriorRows(ctx context.Context, ebb pgsession.Database, source string, k
 	return indexes, nil
 }
 
-// SourcesWithPriorRows returns the sources that have rows from before them. A source joins the list only in
-// [StartSource], which a new version of it follows, so the result may be cached with the versions.
+// SourcesWithPriorRows returns the sources that have rows from before them. A source joins the list in
+// [StartSource], which a new version of it follows, so the result may be cached with the versions. Until the next version, such a
+// cache lacks only the sources whose rows were unknown before [Outbox.AddPriorRows].
 func SourcesWithPriorRows(ctx context.Context, ebb pgsession.Database) (names []string, err error) {
 	err = ebb.QueryRow(ctx, `SELECT array_agg(source) FROM ebb.streams,
 		LATERAL (SELECT FROM ebb.excluded_rows WHERE aggregate = source AND prior LIMIT 1) any_row`).Scan(&names)
@@ -162,12 +168,21 @@ func QueuePriorCheck(b *pgx.Batch, candidates []Candidate, found func(index int)
 	})
 }
 
-// KeepPriorRows replaces the keys of the rows that predate the source with those that the query keys
-// returns, because the other rows have been sent.
-func (o Outbox) KeepPriorRows(ctx context.Context, tx pgx.Tx, keys string) error {
+// AddPriorRows records that the rows whose keys a query returns predate the source.
+func (o Outbox) AddPriorRows(ctx context.Context, tx pgx.Tx, keys string) error {
+	if _, err := tx.Exec(ctx, excludeSQL(true, keys), o.Spec.Aggregate); err != nil {
+		return fmt.Errorf("record the rows that predate source %s: %w", o.Spec.Aggregate, err)
+	}
+	return nil
+}
+
+// RemovePriorRows records that a backfill has sent the rows whose keys a query returns. The query takes arg as $2.
+func (o Outbox) RemovePriorRows(ctx context.Context, tx pgx.Tx, keys string, arg any) error {
 	var b pgx.Batch
-	b.Queue("DELETE FROM ebb.excluded_rows WHERE aggregate = $1 AND prior", o.Spec.Aggregate)
-	b.Queue(excludeSQL(true, keys), o.Spec.Aggregate)
+	b.Queue(`UPDATE ebb.excluded_rows x SET keys = ARRAY(SELECT unnest(x.keys) EXCEPT SELECT unnest(sent.keys))
+		FROM (SELECT substr(key, 1, 2), array_agg(key) FROM (`+keys+`) AS k (key) GROUP BY 1) AS sent (prefix, keys)
+		WHERE aggregate = $1 AND prior AND x.prefix = sent.prefix AND x.keys && sent.keys`, o.Spec.Aggregate, arg)
+	b.Queue("DELETE FROM ebb.excluded_rows WHERE aggregate = $1 AND cardinality(keys) = 0", o.Spec.Aggregate)
 	if err := tx.SendBatch(ctx, &b).Close(); err != nil {
 		return fmt.Errorf("record the backfill of source %s: %w", o.Spec.Aggregate, err)
 	}

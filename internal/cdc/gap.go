@@ -108,6 +108,11 @@ func (gs Gaps) With(causes ...Cause) Gaps {
 	return slices.DeleteFunc(slices.Clone(gs), func(g Gap) bool { return !slices.Contains(causes, g.Cause) })
 }
 
+// Backfills returns the gaps that ask for the rows that predate their source.
+func (gs Gaps) Backfills() Gaps {
+	return slices.DeleteFunc(gs.With(Requested), func(g Gap) bool { return g.Key != KeyBackfill })
+}
+
 // Has reports whether any gap has one of the causes.
 func (gs Gaps) Has(causes ...Cause) bool {
 	return slices.ContainsFunc(gs, func(g Gap) bool { return slices.Contains(causes, g.Cause) })
@@ -195,9 +200,10 @@ func RecentlyClosed(ctx context.Context, db pgsession.Database) (Gaps, error) {
 	return readGaps(ctx, db, fmt.Sprintf("closed_at > statement_timestamp() - interval '7 days' AND cause <> '%s'", Requested))
 }
 
-// Backfills returns the gaps of the finished backfills of all sources, oldest first.
+// Backfills returns the gaps of the finished backfills of all sources, oldest first. It omits those that the removal
+// of their source has cut short.
 func Backfills(ctx context.Context, db pgsession.Database) (Gaps, error) {
-	return readGaps(ctx, db, fmt.Sprintf("resolution IS NOT NULL AND (cause, key) = ('%s', '%s')", Requested, KeyBackfill))
+	return readGaps(ctx, db, fmt.Sprintf("(resolution, cause, key) = ('%s', '%s', '%s')", Repaired, Requested, KeyBackfill))
 }
 
 // LastClosed returns when a gap of a source was last closed, or the zero time.

@@ -54,7 +54,7 @@ func StartSource(ctx context.Context, ebb Writer, spec *sources.Spec, dsn, slot 
 	if err := o.markStarting(ctx, ebb); err != nil {
 		return false, fmt.Errorf("record source %s: %w", spec.Aggregate, err)
 	}
-	return true, o.start(ctx, ebb, conn, dsn, name)
+	return true, o.start(ctx, ebb, conn, dsn, name, &priorCounter{spec: spec, registered: set.Active()})
 }
 
 // adopt updates the record of a source that has a slot, unless that would hide a gap.
@@ -107,7 +107,7 @@ func connectReplication(ctx context.Context, dsn, app string) (*pgx.Conn, error)
 }
 
 // start creates the slot and records the rows that are visible in its snapshot.
-func (o Outbox) start(ctx context.Context, ebb Writer, conn *pgx.Conn, dsn, slot string) error {
+func (o Outbox) start(ctx context.Context, ebb Writer, conn *pgx.Conn, dsn, slot string, counter *priorCounter) error {
 	replication, err := connectReplication(ctx, dsn, "ebb-source")
 	if err != nil {
 		return err
@@ -129,7 +129,7 @@ func (o Outbox) start(ctx context.Context, ebb Writer, conn *pgx.Conn, dsn, slot
 		if err := o.storeStart(ctx, tx, start, &boundary); err != nil {
 			return err
 		}
-		return o.excludeRows(ctx, tx, replication)
+		return o.excludeRows(ctx, tx, replication, counter)
 	})
 	if err != nil {
 		return fmt.Errorf("record the existing rows of %s: %w", o.Spec.Outbox.Table, ExplainDenied(ctx, conn, o.Spec.Outbox, err))

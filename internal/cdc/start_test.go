@@ -74,6 +74,10 @@ func TestStartSource_RecordsOrStreamsEachRow(t *testing.T) {
 	got := append(keys(ebb.Query(ctx, cdc.PriorKeysSQL, spec.Aggregate)), pending...)
 	require.ElementsMatch(t, keys(service.Query(ctx, "SELECT "+cdc.RowKeySQL(spec)+` FROM "Log"`)), got)
 
+	prior, err := cdc.PriorRowCount(ctx, ebb, spec.Aggregate)
+	require.NoError(t, err)
+	require.EqualValues(t, len(got)-len(pending), prior)
+
 	require.NoError(t, cdc.CheckSource(ctx, ebb, service, spec, slot))
 	publication := spec.Stream(slot).Publication
 	_, err = service.Exec(ctx, "ALTER PUBLICATION "+publication+` DROP TABLE "Log"; ALTER PUBLICATION `+publication+` ADD TABLE "Log"`)

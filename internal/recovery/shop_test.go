@@ -39,10 +39,11 @@ const (
 
 // shopOptions describes a shop's outbox.
 type shopOptions struct {
-	columns string   // in addition to the required ones; created_at is mapped as the time
-	prior   []string // events written before the source is added
-	remote  bool     // the outbox is on another server than Ebb's database
-	deleted bool     // the source declares that rows are deleted
+	columns string     // in addition to the required ones; created_at is mapped as the time
+	prior   []string   // events written before the source is added
+	dated   []priorRow // like prior, for a table that has created_at
+	remote  bool       // the outbox is on another server than Ebb's database
+	deleted bool       // the source declares that rows are deleted
 }
 
 // shop is an installation for tests of a whole recovery. Its source, order, has an outbox table. No
@@ -102,6 +103,7 @@ func (s *shop) addSource(o shopOptions) {
 	}
 	s.exec("CREATE TABLE public.outbox (" + o.columns + ", entity text DEFAULT 'order', cart text, kind text DEFAULT 'Due', body jsonb)")
 	s.write("1", o.prior...)
+	s.writePrior(o.dated)
 	s.exec(cdc.CreatePublicationSQL(shopStream, "public.outbox"))
 	s.applySource(fmt.Sprintf("aggregate: order\noutbox: {%s}\nfields: {%s}\ncreated_by: Placed\ncanceled_by: Canceled\n"+
 		"unique_by: {Placed: id, Canceled: id}\nignore: [invoice, Viewed]\namount: $.total\ncurrency: {const: EUR}\n", outbox, fields))

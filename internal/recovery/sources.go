@@ -113,7 +113,10 @@ func (c Config) validateSource(ctx context.Context, name string) error {
 	case len(c.Stream.Backfill) > 0 && v.Removed:
 		return fmt.Errorf("%w: --backfill does not apply to source %s, because it was removed", ErrInvalid, name)
 	}
-	return c.validate([]*sources.Spec{v.Spec})
+	if err := c.validate([]*sources.Spec{v.Spec}); err != nil {
+		return err
+	}
+	return c.checkBackfillDestinations(ctx)
 }
 
 // sourceNames returns the active sources, and any others that have an open gap.

@@ -91,6 +91,9 @@ func (p *streamPlan) apply(ctx context.Context, d Decisions) error {
 	if err := p.checkEventKey(ctx, d); err != nil {
 		return err
 	}
+	if err := p.recordBackfill(ctx, d); err != nil {
+		return err
+	}
 	p.cfg.progress(1, 2, "restoring "+audit.StreamName(s.Report.Source))
 	unfinished := s.Apply(ctx, d.AcceptLoss, func() error { return p.connector.reset(ctx) })
 	if !s.Report.Finished {
@@ -122,9 +125,12 @@ func (p *streamPlan) recordRepair(ctx context.Context, d Decisions) error {
 	if r.Source == "" {
 		target = cdc.OwnOutbox
 	}
-	by := sagastore.Action{Who: cmp.Or(d.Who, "unknown"), Reason: cmp.Or(d.Reason, "no reason given")}
-	if err := sagastore.RecordAction(ctx, p.cfg.Pool, action, target, by); err != nil {
+	if err := sagastore.RecordAction(ctx, p.cfg.Pool, action, target, d.auditInfo()); err != nil {
 		return fmt.Errorf("the stream was recovered, but the audit log does not show it: %w", err)
 	}
 	return nil
+}
+
+func (d Decisions) auditInfo() sagastore.Action {
+	return sagastore.Action{Who: cmp.Or(d.Who, "unknown"), Reason: cmp.Or(d.Reason, "no reason given")}
 }

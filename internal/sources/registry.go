@@ -26,6 +26,9 @@ type Version struct {
 	// Watermark holds the end offsets of the topic at AppliedAt, as written by package sagastore. It
 	// is nil if they are unknown.
 	Watermark json.RawMessage
+	// PriorRows is the number of rows that the table had when this version added the source. It is zero for
+	// any other version, and for one that was registered before Ebb counted them.
+	PriorRows int64
 }
 
 // Set holds all registered versions, sorted by aggregate type and number.
@@ -40,13 +43,14 @@ func Load(ctx context.Context, db pgsession.Database) (Set, error) {
 	if len(missing) > 0 {
 		return nil, nil
 	}
-	// CollectRows returns the error
-	rows, _ := db.Query(ctx, "SELECT file, spec, version, removed, applied_at, watermark FROM ebb.sources ORDER BY aggregate, version")
+	// A database that awaits its migration lacks prior_rows. CollectRows returns the error.
+	rows, _ := db.Query(ctx, `SELECT file, spec, version, removed, applied_at, watermark, coalesce(to_jsonb(s) ->> 'prior_rows', '0')::bigint
+		FROM ebb.sources s ORDER BY aggregate, version`)
 	set, err := pgx.CollectRows(rows, func(row pgx.CollectableRow) (_ *Version, err error) {
 		var v Version
 		var file string
 		var text []byte
-		if err := row.Scan(&file, &text, &v.Number, &v.Removed, &v.AppliedAt, &v.Watermark); err != nil {
+		if err := row.Scan(&file, &text, &v.Number, &v.Removed, &v.AppliedAt, &v.Watermark, &v.PriorRows); err != nil {
 			return nil, err
 		}
 		v.Spec, err = Parse(file, text)
@@ -198,8 +202,8 @@ func Lock(ctx context.Context, conn *pgx.Conn, aggregate string) error {
 // Insert stores a version without any checks. Use sagastore.Registry.RegisterSource, which orders the
 // registration relative to the events being consumed.
 func Insert(ctx context.Context, tx pgx.Tx, ns names.Namespace, v *Version) error {
-	_, err := tx.Exec(ctx, `INSERT INTO ebb.sources (aggregate, version, file, spec, topic, removed, applied_at, watermark, creates)
-		VALUES ($1, $2, $3, $4, $5, $6, $7, $8, $9)`,
-		v.Aggregate, v.Number, v.File, v.Text, v.Topic(ns), v.Removed, v.AppliedAt, v.Watermark, len(v.CreatedBy) > 0)
+	_, err := tx.Exec(ctx, `INSERT INTO ebb.sources (aggregate, version, file, spec, topic, removed, applied_at, watermark, creates, prior_rows)
+		VALUES ($1, $2, $3, $4, $5, $6, $7, $8, $9, $10)`,
+		v.Aggregate, v.Number, v.File, v.Text, v.Topic(ns), v.Removed, v.AppliedAt, v.Watermark, len(v.CreatedBy) > 0, v.PriorRows)
 	return err
 }

@@ -16,6 +16,8 @@ func TestPriorRows_AreBackfilledSinceSourceWasRemoved(t *testing.T) {
 	t.Parallel()
 	s, _ := startShop(t, serialID+", created_at timestamptz DEFAULT clock_timestamp()", "ancient")
 	s.requireCalls("live")
+	s.awaitStatus(harness.ExitFailed, "already had 1 row")
+	s.confirm("source", "backfill", "shop", "--none")
 	file := filepath.Join(t.TempDir(), "shop.yaml")
 	require.NoError(t, os.Rename(filepath.Join(s.sourceDir, "shop.yaml"), file))
 	s.until(func() (bool, string) {
@@ -32,11 +34,11 @@ func TestPriorRows_AreBackfilledSinceSourceWasRemoved(t *testing.T) {
 	if !stalledPattern.MatchString(justAdded) {
 		require.NotRegexp(t, `"(slot\.inactive|relay\.stopped|service\.unready)"`, justAdded, "a stream that is starting needs no action")
 	}
-	suggestion := regexp.MustCompile("ebb (recover .*--backfill shop) --dry-run")
+	suggestion := regexp.MustCompile(`ebb (source backfill shop --since \S+) --dry-run`)
 	backfill := suggestion.FindStringSubmatch(s.awaitStatus(harness.ExitFailed, suggestion.String()))
 	require.Contains(t, s.exits(0, "recover", "--source", "shop", "--dry-run"), "2 rows predate the source")
 	s.exits(harness.ExitUsage, "recover", "--backfill", "shop", "--since", "1h")
-	s.exits(0, strings.Fields(backfill[1])...)
+	s.confirm(strings.Fields(backfill[1])...)
 	s.requireCalls("live", "meanwhile", "last")
 	require.Contains(t, s.exits(0, "recover", "--source", "shop"), "1 rows predate the source")
 	s.until(func() (bool, string) {
@@ -48,8 +50,8 @@ func TestPriorRows_AreBackfilledSinceSourceWasRemoved(t *testing.T) {
 	require.NoError(t, os.Rename(filepath.Join(s.sourceDir, "shop.yaml"), file))
 	s.ebb.AwaitCLI(func(_ string, code int) bool { return code == 0 }, "source", "remove", "shop")
 	s.applySource(file)
-	s.awaitStatus(harness.ExitFailed, "ebb recover --source shop --accept-loss")
-	require.Contains(t, s.exits(0, "recover", "--source", "shop", "--accept-loss"), "while the source was removed is accepted")
+	s.awaitStatus(harness.ExitFailed, "ebb source backfill shop --none")
+	s.confirm("source", "backfill", "shop", "--none")
 	status, _ := s.run("status", "--json")
-	require.NotContains(t, status, "events.missed")
+	require.NotContains(t, status, "source.prior-rows")
 }

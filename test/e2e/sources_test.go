@@ -213,6 +213,7 @@ func (s *sourceSuite) testReplay() {
 
 func (s *sourceSuite) testHealth() {
 	require.Regexp(s.t, s.reconciled, s.awaitExit(s.reconcileExit, "recover", "--dry-run"))
+	s.confirm("source", "backfill", s.aggregate, "--none") // one table has a row from before its source
 	s.awaitExit(0, "status", "--all")
 	s.awaitStatus(0, "No problems found")
 	require.Contains(s.t, s.exits(0, "source", "list"), s.aggregate)

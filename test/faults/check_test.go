@@ -167,7 +167,7 @@ func (f finding) names(m mismatch) bool {
 	switch {
 	case f.Code == "database.rejected" || f.Code == "recovery.unfinished" || f.Code == "database.unwritable":
 		return true // nothing is delivered or trusted
-	case f.Code == "events.missed" && f.Subject == "source booking":
+	case f.Code == "source.prior-rows":
 		return first.Before(f.Since) // when the source was added again
 	case f.concernsFiles():
 		return f.Since.Before(last.Add(rounding))

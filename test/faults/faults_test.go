@@ -138,7 +138,11 @@ func startHealthy(t *testing.T, s schedule) *installation {
 			f.prepare(in)
 		}
 	}
+	hasHistory := len(in.hotel.bookings) > 0
 	in.start()
+	if hasHistory {
+		in.ebb.Run(0, "source", "backfill", "booking", "--none", "--reason", "the previous publisher has delivered them", "--yes")
+	}
 	in.hotel.takeBookings()
 	in.waitFor("the first bookings were not delivered", in.wrongAccounts)
 	in.waitFor("a new installation reports problems", func() string { return in.readStatus().objections() })

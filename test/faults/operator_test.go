@@ -95,12 +95,12 @@ func (o *operator) fix(f finding) {
 		o.follow(f.answerWith("dismiss"), "")
 		return
 	}
-	if f.Code == "events.missed" && o.destroyed&sourceDatabase != 0 { // the copied rows need no delivery
-		o.follow(f.answerWith("--accept-loss"), "")
+	if f.Code == "source.prior-rows" && o.destroyed&sourceDatabase != 0 { // the copied rows need no delivery
+		o.follow(f.answerWith("--none"), "")
 		return
 	}
-	if backfill := f.answerWith("--backfill"); f.Code == "events.missed" && backfill != nil {
-		o.follow(backfill, "")
+	if f.Code == "source.prior-rows" {
+		o.follow(f.answerWith("--since"), "")
 		return
 	}
 	if f.Code == "events.held" {

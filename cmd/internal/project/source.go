@@ -18,6 +18,7 @@ import (
 	"github.com/ebbline/ebb/internal/destinations/config"
 	"github.com/ebbline/ebb/internal/kafka/auth"
 	"github.com/ebbline/ebb/internal/ops/apply"
+	"github.com/ebbline/ebb/internal/ops/backfill"
 	"github.com/ebbline/ebb/internal/ops/mapping"
 	"github.com/ebbline/ebb/internal/ops/provision"
 	"github.com/ebbline/ebb/internal/parse/yamlfile"
@@ -129,6 +130,7 @@ func AddSource(ctx context.Context, installation provision.Config, opts SourceOp
 	}
 	out.Action = string(sagastore.Added)
 	out.Version = applied.Version
+	out.Warnings = append(out.Warnings, backfill.Warnings(ctx, installation.Pool, spec.Aggregate)...)
 	out.Next = append(out.Next, applySteps(spec, opts, watched)...)
 	return out, nil
 }

@@ -95,7 +95,7 @@ func (u *Up) Add(ctx context.Context, g *lifecycle.Group, ops *lifecycle.Ops, s 
 	if err != nil {
 		return err
 	}
-	if err := watcher.ApplyFirst(ctx); err != nil { // events written before it would not be delivered
+	if err := watcher.ApplyFirst(ctx); err != nil { // rows written before it would need an operator's decision
 		return err
 	}
 	mux := http.NewServeMux()

@@ -208,6 +208,7 @@ func (p *pass) runTask(ctx context.Context, t task, reports chan<- report) {
 	var source Result
 	if t.source != nil {
 		source = p.applySource(ctx, t)
+		source.Warnings = append(source.Warnings, p.priorRowWarnings(ctx, t.spec, source)...)
 		reports <- report{*t.source, &source}
 	}
 	if t.connector != nil {

@@ -78,7 +78,7 @@ var catalog = []check{
 	{name: "repeats", subject: eachSource, run: checkRepeats},
 	{name: "audit", subject: subjectOutbox, run: checkAudit},
 	{name: "audit", subject: eachSource, run: checkAudit},
-	{name: "removals", subject: eachSource, run: checkRemovals, monitored: true},
+	{name: "prior rows", subject: eachSource, run: checkPriorRows, monitored: true},
 	{name: "webhook", subject: eachSource, run: checkWebhook},
 
 	{name: "processes", subject: subjectServices, run: checkServices},

@@ -57,6 +57,7 @@ var headlines = map[inspect.Code]wording.Headline{
 	SourceDiverted:    {Title: "Rows bypass the stream", Detail: "new events of {} go to a child table, which is not streamed"},
 	SourceSequence:    {Title: "Outbox sequence restarted", Detail: "new events of {} get the IDs of old ones, and are not sent"},
 	SourceUnfinished:  {Title: "Setup unfinished", Detail: "{} is not sending events yet"},
+	SourcePriorRows:   {Title: "Earlier rows not delivered", Detail: "{} has rows from before it was added, which need a decision"},
 	SourceUnused:      {Title: "No destination", Detail: "some events of {} go nowhere"},
 	SourceRepeats:     {Title: "Unsafe rules for repeats", Detail: "an event of {} can take effect twice, or be ignored"},
 	RolePrivileges:    {Title: "Permission missing", Detail: "Ebb's database role lacks access to {}"},

@@ -5,20 +5,15 @@ import (
 	"fmt"
 	"slices"
 	"strings"
-	"time"
 
-	"github.com/jackc/pgx/v5/pgxpool"
-
-	"github.com/ebbline/ebb/internal/cdc"
 	"github.com/ebbline/ebb/internal/ops/inspect"
-	"github.com/ebbline/ebb/internal/sources"
 	"github.com/ebbline/ebb/internal/store/sagastore"
 	"github.com/ebbline/ebb/internal/wording"
 	"github.com/ebbline/ebb/internal/wording/suggest"
 )
 
 // EventsMissed is the code of the events that skipped a destination while it was inactive or did not list
-// their type, and of the rows that were written while their source was removed.
+// their type.
 const EventsMissed inspect.Code = "events.missed"
 
 // maxMissedExamples is the number of aggregates that a finding about missed events names.
@@ -98,120 +93,4 @@ func replayOrder(source string, all []sagastore.Missed) []string {
 		}
 	}
 	return names
-}
-
-// interruption is a period in which a source was removed.
-type interruption struct{ from, to time.Time }
-
-// longestTransaction is how long before a source's removal a row may have been written without being streamed.
-const longestTransaction = time.Hour
-
-// sourceInterruptions returns the periods in which the table of an active source was not streamed, and that
-// ended after a time. They start at whole seconds, and never before the table was first streamed.
-func sourceInterruptions(latest *sources.Version, set sources.Set, after time.Time) (found []interruption) {
-	var firstAdded time.Time
-	var removal *sources.Version
-	for _, v := range set {
-		switch {
-		case v.Aggregate != latest.Aggregate:
-		case !v.HasStream() || v.Outbox.Table != latest.Outbox.Table:
-			firstAdded = time.Time{}
-			removal = nil
-		case firstAdded.IsZero():
-			firstAdded = v.AppliedAt.Add(time.Second)
-		case v.Removed:
-			removal = v
-		case removal != nil && v.AppliedAt.After(after):
-			from := slices.MaxFunc([]time.Time{firstAdded, removal.AppliedAt.Add(-longestTransaction)}, time.Time.Compare)
-			found = append(found, interruption{from: from.Truncate(time.Second), to: v.AppliedAt})
-			removal = nil
-		default:
-			removal = nil
-		}
-	}
-	return found
-}
-
-// openInterruptions returns those of a source that no backfill has covered, and whose loss was not accepted.
-func openInterruptions(ctx context.Context, pool *pgxpool.Pool, latest *sources.Version, set sources.Set) ([]interruption, error) {
-	if !latest.HasStream() || len(sourceInterruptions(latest, set, time.Time{})) == 0 {
-		return nil, nil
-	}
-	acceptedAt, err := sagastore.LossAcceptedAt(ctx, pool, "source", latest.Aggregate)
-	if err != nil {
-		return nil, err
-	}
-	backfills, err := cdc.Backfills(ctx, pool)
-	if err != nil {
-		return nil, err
-	}
-	backfills = backfills.Of(latest.Aggregate)
-	return slices.DeleteFunc(sourceInterruptions(latest, set, acceptedAt), func(i interruption) bool {
-		return slices.ContainsFunc(backfills, func(g cdc.Gap) bool { return !g.From.After(i.from) && g.ClosedAt.After(i.to) })
-	}), nil
-}
-
-// AcceptMissedRows ends the finding about the rows that were written while a source was removed. It reports
-// whether there was one.
-func AcceptMissedRows(ctx context.Context, pool *pgxpool.Pool, source string, by sagastore.Action) (bool, error) {
-	set, err := sources.Load(ctx, pool)
-	if err != nil {
-		return false, err
-	}
-	periods, err := openInterruptions(ctx, pool, set.Get(source), set)
-	if err != nil {
-		return false, err
-	}
-	if len(periods) == 0 {
-		return false, nil
-	}
-	return true, sagastore.AcceptLoss(ctx, pool, "source", source, by)
-}
-
-// checkRemovals reports a source that was removed and added again.
-func checkRemovals(ctx context.Context, p *probe) error {
-	if !p.source.HasStream() {
-		return errNoTable
-	}
-	periods, err := openInterruptions(ctx, p.Pool, p.source, p.sources)
-	if err != nil {
-		return err
-	}
-	if len(periods) == 0 {
-		return nil
-	}
-	missed := interruption{from: periods[0].from, to: periods[len(periods)-1].to}
-	fix, err := p.backfillFix(ctx, missed)
-	if err != nil {
-		return err
-	}
-	p.report(inspect.Finding{
-		Code: EventsMissed, Since: periods[0].to, Fix: fix,
-		Message: "it was removed and added again, so rows written until " + formatTime(missed.to) + " may not have been sent",
-	})
-	return nil
-}
-
-func (p *probe) backfillFix(ctx context.Context, missed interruption) (suggest.Fix, error) {
-	const question = "Do those rows need delivery?"
-	accept := suggest.AcceptLoss(p.sourceName()).If("they do not, or no longer")
-	if p.source.Outbox.RowsDeleted() {
-		publish := suggest.Answer{If: "they do", Note: "have the service publish them again"}
-		return suggest.Fix{Choice: suggest.Ask(question, publish, accept)}, nil
-	}
-	db, err := p.database(ctx)
-	if err != nil {
-		return suggest.Fix{}, err
-	}
-	layout, err := cdc.ReadLayout(ctx, db, p.source.Spec)
-	if err != nil {
-		return suggest.Fix{}, err
-	}
-	if !layout.Dated() {
-		backfill := suggest.Backfill(p.sourceName(), time.Time{})
-		sendAll := backfill.If("they do").WithNote("this includes all rows from before the source")
-		return backfill.WithChoice(suggest.Ask(question, sendAll, accept)), nil
-	}
-	backfill := suggest.Backfill(p.sourceName(), missed.from)
-	return backfill.WithChoice(suggest.Ask(question, backfill.If("they do"), accept)), nil
 }

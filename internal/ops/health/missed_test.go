@@ -6,7 +6,6 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/ebbline/ebb/internal/sources"
 	"github.com/ebbline/ebb/internal/store/sagastore"
 )
 
@@ -36,29 +35,4 @@ func TestMissedFinding_DoesNotSuggestRepeatingTheWorkOfASubstitute(t *testing.T)
 	require.Contains(t, finding.Message, "for 3 of these events, email or stripe has made")
 	require.Contains(t, finding.Fix.Args, "--dry-run")
 	require.Contains(t, finding.Fix.Choice.Answers[0].Note, "--except-ids")
-}
-
-func TestSourceInterruptions(t *testing.T) {
-	t.Parallel()
-	day := func(n int) time.Time { return time.Date(2026, 1, 1+n, 0, 0, 0, 0, time.UTC) }
-	between := func(from, to int) interruption {
-		return interruption{from: day(from).Add(-longestTransaction), to: day(to)}
-	}
-	for history, want := range map[string][]interruption{ // one version per day: its table, or - for a removal
-		"aaaa":    nil,
-		"a-aa":    nil, // accepted
-		"aa-b":    nil,
-		"aa-aa":   {between(2, 3)},
-		"aa-aa-a": {between(2, 3), between(5, 6)},
-	} {
-		var set sources.Set
-		var spec *sources.Spec
-		for i, table := range history {
-			if table != '-' {
-				spec = &sources.Spec{Aggregate: "booking", Outbox: &sources.Outbox{Table: "public." + string(table)}}
-			}
-			set = append(set, &sources.Version{Spec: spec, Removed: table == '-', AppliedAt: day(i)})
-		}
-		require.Equal(t, want, sourceInterruptions(set[len(set)-1], set, day(2)), history)
-	}
 }

@@ -204,8 +204,8 @@ func auditIndicator(c audit.Coverage, findings []inspect.Finding) Indicator {
 		return Indicator{Text: headlines[RecoveryRunning].Title, Tone: Warn}
 	case hasCode(findings, inspect.DeadLettersOpen):
 		return Indicator{Text: "Events not delivered", Tone: Bad}
-	case hasCode(findings, EventsMissed):
-		return Indicator{Text: eventsMissing, Tone: Bad}
+	case hasCode(findings, SourcePriorRows):
+		return Indicator{Text: headlines[SourcePriorRows].Title, Tone: Bad}
 	case c.State == audit.Stalled:
 		return Indicator{Text: "Audit stalled", Tone: Bad}
 	case c.State == audit.Unauditable:

@@ -98,7 +98,7 @@ func Check(ctx context.Context, cfg Config, spec *sources.Spec) Result {
 //
 // A mapping that matches no recent row causes only a warning, because it may be meant for the rows that a
 // service is about to write. A row that does not match becomes a dead letter, which can be retried, but
-// one that is written before its source exists is not delivered.
+// one that is written before its source exists needs a backfill, and may be overtaken until then.
 func Apply(ctx context.Context, cfg Config, spec *sources.Spec) Result {
 	return run(ctx, cfg, spec, func(j *job) (sagastore.Change, error) {
 		unlock, err := lock(ctx, cfg, spec.Aggregate)
@@ -126,9 +126,6 @@ func Apply(ctx context.Context, cfg Config, spec *sources.Spec) Result {
 		}
 		if spec.Outcomes == nil && !spec.DeclinesOutcomes && j.previous.Outcomes != nil {
 			j.warnings = append(j.warnings, "it no longer has an `outcomes` section, so its outcomes wait; restore it, or write `outcomes: none`")
-		}
-		if spec.HasStream() && j.previous.Removed {
-			j.warnings = append(j.warnings, "it was removed before, and the rows written since then are not sent; see `ebb status`")
 		}
 		return change, nil
 	})

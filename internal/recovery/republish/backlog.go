@@ -65,7 +65,7 @@ const unorderedSQL = `SELECT DISTINCT aggregate_id FROM ` + onlyInSlotSQL + ` AN
 func (s *sourceStream) findUnordered(ctx context.Context, c *comparison) error {
 	c.unordered = map[string]bool{}
 	var aggregate string
-	_, isBackfill := requestedBackfill(s.outbox.Gaps)
+	isBackfill := requestedBackfill(s.outbox.Gaps) != nil
 	rows, _ := c.db.Query(ctx, unorderedSQL, int64(s.backlog.Resume), isBackfill) // ForEachRow returns the error
 	_, err := pgx.ForEachRow(rows, []any{&aggregate}, func() error {
 		c.unordered[aggregate] = true

@@ -276,7 +276,11 @@ func (c *comparison) rowsQuery() (q relay.Query) {
 		behindHead, q.Args = c.window.confirmed.BehindHeadSQL()
 	}
 	q.Extra = []string{"encode(" + cdc.RowKeySQL(c.outbox.Spec) + ", 'hex')", "ctid", "age(xmin)", behindHead}
-	if c.window.partial() {
+	switch {
+	case c.window.backfills:
+		q.Tail = "WHERE " + c.backfillSQL()
+		q.Args = []any{c.window.Since}
+	case c.window.partial():
 		q.Tail = "WHERE " + c.window.boundary.AfterSQL()
 	}
 	return q

@@ -21,6 +21,11 @@
 // since the start of the source, or all. If a partial comparison finds something that the rows outside it could explain, such
 // as an event without a row, a wider window is loaded.
 //
+// # Backfills
+//
+// The rows that predate a source are sent only on request, which is stored as a gap. A [Backfill] is therefore a repair like
+// any other, and a killed one keeps the stream stopped until it is finished.
+//
 // # Damaged slots
 //
 // A repair drops only a slot that has lost its WAL. Any other may have the only copy of rows that the service has deleted.

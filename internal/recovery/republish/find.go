@@ -20,17 +20,12 @@ import (
 // keySince is the key of the gap that an operator's request to republish causes.
 const keySince = "since"
 
+// marksRun reports whether a gap only says that a recovery is unfinished.
+func marksRun(g cdc.Gap) bool { return g.Cause == cdc.Requested && g.Key == "" }
+
 // requestedSince returns the time from which an operator has asked for rows to be republished, or zero.
 func requestedSince(gaps cdc.Gaps) time.Time {
 	return slices.DeleteFunc(gaps.With(cdc.Requested), func(g cdc.Gap) bool { return g.Key != keySince }).From()
-}
-
-// requestedBackfill reports whether an operator has asked for the rows that predate the source, and from
-// which time, or zero for all. Only the gap tells, because the run that finishes a backfill may not be the
-// one that began it.
-func requestedBackfill(gaps cdc.Gaps) (since time.Time, requested bool) {
-	requests := slices.DeleteFunc(gaps.With(cdc.Requested), func(g cdc.Gap) bool { return g.Key != cdc.KeyBackfill })
-	return requests.From(), len(requests) > 0
 }
 
 // Find sets Report.Reasons from the stream's open gaps and the state of its table, slot and topics. It
@@ -66,16 +61,17 @@ func (s *Stream) Find(ctx context.Context, connectorLSN uint64) (err error) {
 	return s.findRequests()
 }
 
-// findRequests adds a gap for each request to send rows that no loss calls for.
+// findRequests adds a gap for a request to send rows that no loss calls for.
 func (s *Stream) findRequests() error {
-	if slices.Contains(s.cfg.Backfill, s.Report.Source) {
-		if !s.cfg.Since.IsZero() && !s.outbox.Dated() {
-			return errors.New("--since cannot limit a backfill, because fields.time is missing or has no time zone")
-		}
-		s.lose(cdc.Gap{Cause: cdc.Requested, Key: cdc.KeyBackfill, Reason: "a backfill was requested", From: s.cfg.Since})
-	}
-	if !s.cfg.Since.IsZero() {
-		s.lose(cdc.Gap{Cause: cdc.Requested, Key: keySince, Reason: "republishing was requested", From: s.cfg.Since})
+	isBackfill := slices.Contains(s.cfg.Backfill, s.Report.Source)
+	since := s.cfg.Since
+	switch {
+	case isBackfill && !since.IsZero() && !s.outbox.Dated():
+		return errors.New("--since cannot limit a backfill, because fields.time is missing or has no time zone; send all rows or none")
+	case isBackfill:
+		s.lose(cdc.Gap{Cause: cdc.Requested, Key: cdc.KeyBackfill, Reason: "a backfill was requested", From: since})
+	case !since.IsZero():
+		s.lose(cdc.Gap{Cause: cdc.Requested, Key: keySince, Reason: "republishing was requested", From: since})
 	}
 	return nil
 }
@@ -161,7 +157,7 @@ func (s *sourceStream) verify(ctx context.Context, awaitReader bool) error {
 	s.resetReport()
 	if r.Prior > 0 {
 		s.Report.note("%d rows predate the source and are not sent; %s shows what sending them would do",
-			r.Prior, suggest.Backfill(r.Source, time.Time{}).DryRun().Code())
+			r.Prior, suggest.BackfillAll(r.Source).DryRun().Code())
 	}
 	if len(r.Lost) > 0 {
 		s.lose(cdc.Gap{Cause: cdc.RowsVanished, Reason: "the table has lost events"})

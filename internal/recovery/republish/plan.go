@@ -33,13 +33,14 @@ type Plan struct {
 	// of them. They are delivered even if a loss is listed for their time.
 	InSlotCount int         `json:"inSlotCount,omitempty"`
 	InSlot      []ListedRow `json:"inSlotRows,omitempty"`
+	// Backfill is nil unless an operator has asked for prior rows.
+	Backfill *Backfill `json:"backfill,omitempty"`
 
 	outbox  cdc.Outbox
 	horizon time.Time
 	lost    sagastore.LostPeriod
-	// backfill is set if an operator has asked for the prior rows from backfillSince onward.
-	backfill      bool
-	backfillSince time.Time
+	// earlierBackfills holds the gaps of the source's finished backfills.
+	earlierBackfills cdc.Gaps
 	// firstAdded is when the source was first registered. It precedes outbox.Start only if the source was
 	// removed and added again.
 	firstAdded time.Time
@@ -53,9 +54,7 @@ type Plan struct {
 }
 
 func newPlan(o cdc.Outbox, horizon time.Time) Plan {
-	p := Plan{Held: []ListedRow{}, outbox: o, horizon: horizon}
-	p.backfillSince, p.backfill = requestedBackfill(o.Gaps)
-	marksRun := func(g cdc.Gap) bool { return g.Cause == cdc.Requested && g.Key == "" }
+	p := Plan{Held: []ListedRow{}, Backfill: requestedBackfill(o.Gaps), outbox: o, horizon: horizon}
 	p.missedSince = slices.DeleteFunc(slices.Clone(o.Gaps), marksRun).From()
 	return p
 }
@@ -64,7 +63,7 @@ func newPlan(o cdc.Outbox, horizon time.Time) Plan {
 func (p *Plan) exclude(r row) bool {
 	_, latest := r.timeBounds(p.outbox)
 	switch {
-	case r.stored, r.Prior && p.backfill && !r.Time.Before(p.backfillSince):
+	case r.stored, r.Prior && p.Backfill != nil && p.Backfill.includes(r):
 		return false
 	case r.Prior:
 		p.Prior++
@@ -81,17 +80,27 @@ func (p *Plan) exclude(r row) bool {
 
 // mayHaveBeenSent reports whether a row that Ebb does not know may have been sent in the lost period.
 func (p *Plan) mayHaveBeenSent(r row) bool {
+	if r.stored {
+		return false
+	}
+	if r.Prior { // the period may have had a backfill, whatever the row's age
+		return p.Backfill != nil && p.lost.To.After(p.outbox.Start)
+	}
 	earliest, _ := r.timeBounds(p.outbox)
 	if earliest.After(time.Now()) { // the column does not tell when the row was written
 		earliest = time.Time{}
 	}
-	return !r.stored && !r.Prior && p.lost.Covers(earliest)
+	return p.lost.Covers(earliest)
 }
 
 // decide sets holdReason in the rows of one aggregate, which are in their most likely order and not
-// excluded. If one new row is not safe to send, all of them are held, so that none overtakes another.
+// excluded, unless a backfill leaves them out. If one new row is not safe to send, all of them are held, so that none
+// overtakes another.
 func (p *Plan) decide(rows []row) {
 	reason := p.findHoldReason(rows)
+	if reason == "" && p.Backfill != nil {
+		reason = p.Backfill.findHoldReason(rows, p.outbox.Spec)
+	}
 	for i, r := range rows {
 		if !r.stored {
 			rows[i].holdReason = reason
@@ -152,6 +161,9 @@ func (p *Plan) findHoldReason(rows []row) (reason string) {
 	several := false
 	var processed *row // the last row that consumers have accepted
 	for _, r := range rows {
+		if r.leftOut || r.ignored && (r.Prior || !o.Start.IsZero()) { // causes no call in any order
+			continue
+		}
 		if r.stored && !r.held { // a killed run may have published only some of the held rows
 			processed = &r
 			// The earlier row is being backfilled or was a dead letter, or the stream continued after the gap.
@@ -160,13 +172,10 @@ func (p *Plan) findHoldReason(rows []row) (reason string) {
 			}
 			continue
 		}
-		if r.ignored && !o.Start.IsZero() { // causes no call in any order
-			continue
-		}
 		switch earliest, latest := r.timeBounds(o); {
-		case o.Start.IsZero(), r.mayPredate(o):
+		case o.Start.IsZero() && !r.Prior, r.mayPredate(o):
 			reason = "may predate the source"
-		case p.mayHaveExpired(r.Prior, earliest):
+		case p.mayHaveExpired(r.Prior, earliest), p.mayBeBackfilledAndExpired(r):
 			reason = "may have been delivered before the retention horizon"
 		case !r.Prior && p.lateTypes.mayPrecede(r.Type, earliest, latest):
 			reason = "may have been ignored before the files handled it"

@@ -157,7 +157,7 @@ func (r *Report) newAddressChoice() suggest.Choice {
 // removeIf returns the answer that leaves the rows of a copy unsent.
 func (r *Report) removeIf(condition string) suggest.Answer {
 	return suggest.ForceRemoveSource(r.Source).If(condition).
-		WithNote("then add it again with " + suggest.Apply().Code() + ", and Ebb sends none of the copied rows")
+		WithNote("then add it again with " + suggest.Apply().Code() + ", and answer that none of the copied rows needs delivery")
 }
 
 // amends returns the condition that the operator has made up for the listed losses, or "" if there are none.

@@ -12,7 +12,6 @@ import (
 
 	"github.com/ebbline/ebb/internal/cdc"
 	"github.com/ebbline/ebb/internal/cdc/relay"
-	"github.com/ebbline/ebb/internal/sources"
 	"github.com/ebbline/ebb/internal/store/sagastore"
 )
 
@@ -32,6 +31,7 @@ type row struct {
 	position   int64     // in the most likely commit order of the whole table
 	oldDefault bool      // it was written before the time column got its current default
 	priorID    bool      // it may be a row that was recorded as prior; see cdc.QueuePriorCheck
+	leftOut    bool      // it predates the source and the start of a backfill, and is not sent
 	stored     bool      // Ebb or the topic has the event, so consumers deduplicate it
 	storedAt   time.Time // the stored event's time
 	held       bool      // an earlier run has published it with a hold reason, and it is still undecided
@@ -111,7 +111,12 @@ func (s *sourceStream) plan(ctx context.Context, c *comparison, horizon time.Tim
 	}
 	s.Report.Plan = newPlan(s.outbox, horizon)
 	s.Report.unordered = c.unordered
-	s.Report.firstAdded = s.cfg.Sources.First(s.spec.Aggregate, func(*sources.Spec) bool { return true }).AppliedAt
+	s.Report.firstAdded = s.firstAdded()
+	backfills, err := cdc.Backfills(ctx, s.cfg.Pool)
+	if err != nil {
+		return err
+	}
+	s.Report.earlierBackfills = backfills.Of(s.spec.Aggregate)
 	s.Report.lost, err = s.cfg.lostPeriod(ctx, s.spec.Aggregate)
 	if err != nil {
 		return err
@@ -199,10 +204,12 @@ func (p *planner) add(ctx context.Context, r row) error {
 	}
 	r.ignored = p.ignores(r.Type)
 	r.published = r.published || r.stored && !mayBeUnread(p.outbox.Gaps, r.storedAt)
-	if p.exclude(r) {
+	isExcluded := p.exclude(r)
+	r.leftOut = isExcluded && r.Prior && p.Backfill != nil && !r.ignored
+	if isExcluded && !r.leftOut {
 		return nil
 	}
-	r.inDoubt = p.mayHaveBeenSent(r)
+	r.inDoubt = !r.leftOut && p.mayHaveBeenSent(r)
 	p.countInDoubt(r)
 	if r.inDoubt && (r.Time.IsZero() || !p.lost.Covers(r.Time)) {
 		r.pending = false // consumers would not recognize the slot's copy as being in doubt
@@ -240,6 +247,10 @@ func (p *planner) settle(ctx context.Context) error {
 	rows := omitPending(p.aggregate)
 	p.aggregate = p.aggregate[:0]
 	p.decide(rows)
+	if p.Backfill != nil {
+		p.Backfill.count(rows)
+		rows = slices.DeleteFunc(rows, row.isLeftOut)
+	}
 	for i, at := range rowTimes(p.outbox, rows) {
 		r := rows[i]
 		p.count(r)

@@ -3,11 +3,9 @@ package republish
 import (
 	"context"
 	"fmt"
-	"slices"
 	"time"
 
 	"github.com/jackc/pgx/v5"
-	"github.com/jackc/pgx/v5/pgtype/zeronull"
 
 	"github.com/ebbline/ebb/internal/cdc"
 	"github.com/ebbline/ebb/internal/cdc/relay"
@@ -106,6 +104,9 @@ func (s *sourceStream) compare(ctx context.Context) error {
 		return err
 	}
 	c := s.compared
+	if err := s.datePriorRows(ctx, c); err != nil {
+		return err
+	}
 	// Read last: retention advances the horizon before it deletes events.
 	var horizon time.Time
 	if err := s.cfg.Pool.QueryRow(ctx, "SELECT horizon FROM ebb.retention").Scan(&horizon); err != nil {
@@ -217,25 +218,17 @@ func (s *sourceStream) saveRecord(ctx context.Context, tx pgx.Tx) error {
 	if !s.HasTable() {
 		return nil
 	}
-	if err := s.includeBackfilled(ctx, tx); err != nil {
+	backfill := requestedBackfill(s.outbox.Gaps)
+	if backfill != nil {
+		s.outbox.StartBoundary = nil // the backfilled rows are before it
+	}
+	if err := s.outbox.Recovered(ctx, tx, s.Report.resolution(), "SELECT key FROM pg_temp.exclusions"); err != nil {
 		return err
 	}
-	return s.outbox.Recovered(ctx, tx, s.Report.resolution(), "SELECT key FROM pg_temp.exclusions")
-}
-
-// includeBackfilled makes the prior rows that were sent ordinary ones, which later recoveries account for.
-func (s *sourceStream) includeBackfilled(ctx context.Context, tx pgx.Tx) error {
-	since, requested := requestedBackfill(s.outbox.Gaps)
-	if !requested {
+	if backfill == nil {
 		return nil
 	}
-	s.outbox.StartBoundary = nil // those rows are before it
-	_, err := tx.Exec(ctx, `DELETE FROM pg_temp.prior_rows p USING pg_temp.table_rows r
-		WHERE r.key = p.key AND (r.written_at >= $1 OR $1 IS NULL)`, zeronull.Timestamptz(since))
-	if err != nil {
-		return fmt.Errorf("select the backfilled rows: %w", err)
-	}
-	return s.outbox.KeepPriorRows(ctx, tx, "SELECT key FROM pg_temp.prior_rows")
+	return s.saveBackfill(ctx, tx, backfill)
 }
 
 // since returns the time of the oldest row to consider, or zero for all rows.
@@ -245,14 +238,4 @@ func (s *sourceStream) since() time.Time {
 		return time.Time{}
 	}
 	return requestedSince(gaps)
-}
-
-// ValidateBackfill returns an error if Backfill names a source that is not among specs, or that keeps no rows.
-func (c Config) ValidateBackfill(specs []*sources.Spec) error {
-	for _, name := range c.Backfill {
-		if !slices.ContainsFunc(specs, func(s *sources.Spec) bool { return s.Aggregate == name && s.HasStream() && !s.Outbox.RowsDeleted() }) {
-			return fmt.Errorf("cannot send the rows of %s: it is not a recovered source whose table keeps its rows", name)
-		}
-	}
-	return nil
 }

@@ -28,6 +28,8 @@ type Window struct {
 	boundary *cdc.Boundary
 	// confirmed is set if boundary is the audit's. The events from long before it are then left out as well.
 	confirmed *audit.Confirmation
+	// backfills adds the rows before boundary that were written after Since, and the other rows of their aggregates.
+	backfills bool
 }
 
 func (w Window) partial() bool { return w.boundary != nil }
@@ -60,6 +62,13 @@ const (
 
 // loadNarrowest loads a comparison of the narrowest window that is sure to have all missed rows, and to show all losses.
 func (s *sourceStream) loadNarrowest(ctx context.Context) error {
+	if w, ok := s.backfillWindow(); ok {
+		err := s.loadPartial(ctx, w)
+		if reason, tooNarrow := errors.AsType[tooNarrowError](err); tooNarrow {
+			return s.loadWindow(ctx, Window{Reason: string(reason)})
+		}
+		return err
+	}
 	if reason := s.reasonToCompareAll(); reason != "" {
 		return s.loadWindow(ctx, Window{Reason: reason})
 	}

@@ -10,6 +10,7 @@ import (
 
 	"github.com/jackc/pgx/v5"
 
+	"github.com/ebbline/ebb/internal/cdc"
 	"github.com/ebbline/ebb/internal/saga"
 	"github.com/ebbline/ebb/internal/sources"
 	"github.com/ebbline/ebb/schemas"
@@ -71,6 +72,12 @@ func (r *Registry) registerSource(ctx context.Context, aggregate string, spec *s
 			return nil
 		case !active:
 			change.Action = Added
+		}
+		if change.Action == Added && spec.HasStream() {
+			next.PriorRows, err = cdc.PriorRowCount(ctx, tx, aggregate)
+			if err != nil {
+				return err
+			}
 		}
 		next.Number = latest.Number + 1
 		change.Version = next.Number

@@ -221,12 +221,23 @@ func RecoverSince(source string, since time.Time) Command {
 	return Recover(source).withValue("--since", since.UTC().Format(time.RFC3339))
 }
 
-// Backfill sends the rows that predate a source: those written at or after a time, or all if it is zero.
-func Backfill(source string, since time.Time) Command {
+// BackfillSince sends the rows that predate a source and were written at or after a time. If since is zero, the operator
+// must supply it.
+func BackfillSince(source string, since time.Time) Command {
 	if since.IsZero() {
-		return Recover(source).withValue("--backfill", source).withStake(final)
+		return backfill(source).withValue("--since", timePlaceholder)
 	}
-	return RecoverSince(source, since).withValue("--backfill", source).withStake(final)
+	return backfill(source).withValue("--since", since.UTC().Format(time.RFC3339))
+}
+
+// BackfillAll sends all rows that predate a source.
+func BackfillAll(source string) Command { return backfill(source).with("--all") }
+
+// BackfillNone says that the rows that predate a source need no delivery.
+func BackfillNone(source string) Command { return backfill(source).with("--none") }
+
+func backfill(source string) Command {
+	return command("source backfill", source).withReason().withStake(final)
 }
 
 // AcceptLoss is like [Recover], and acknowledges a loss that the operator has reconciled.

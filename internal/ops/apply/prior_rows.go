@@ -1,0 +1,22 @@
+package apply
+
+import (
+	"context"
+
+	"github.com/ebbline/ebb/internal/ops/backfill"
+	"github.com/ebbline/ebb/internal/sources"
+)
+
+// priorRowWarnings returns the warning about the rows from before a source, if they need a decision. r is the result of
+// applying spec, which is nil for a removal.
+func (p *pass) priorRowWarnings(ctx context.Context, spec *sources.Spec, r Result) []string {
+	switch {
+	case spec == nil, !spec.HasStream(), r.Action == Failed:
+		return nil
+	case !p.DryRun || r.Action != Added:
+		return backfill.Warnings(ctx, p.Pool, spec.Aggregate)
+	case r.Preview == nil || r.Preview.Read == 0:
+		return nil
+	}
+	return []string{"table " + spec.Outbox.Table + " already has rows; `ebb status` will ask whether they need delivery"}
+}

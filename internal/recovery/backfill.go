@@ -1,0 +1,56 @@
+package recovery
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/ebbline/ebb/internal/store/sagastore"
+)
+
+// PreviewBackfill is like [SourcePlan.Preview] for a plan with a backfill. That the plan has work to do is then no error,
+// and neither are held events.
+func (p *SourcePlan) PreviewBackfill(ctx context.Context) *StreamResult {
+	err := p.stream.preview(ctx)
+	if errors.Is(err, errRequired) {
+		err = nil
+	}
+	return p.stream.close(err)
+}
+
+// checkBackfillDestinations returns an error if a source to backfill has no destination. Its rows would count as delivered,
+// although nothing had received them.
+func (c Config) checkBackfillDestinations(ctx context.Context) error {
+	if len(c.Stream.Backfill) == 0 {
+		return nil
+	}
+	versions, err := c.Store.Registry.Versions(ctx)
+	if err != nil {
+		return err
+	}
+	latest := slices.Collect(maps.Values(sagastore.Latest(versions)))
+	for _, source := range c.Stream.Backfill {
+		if !slices.ContainsFunc(latest, func(v *sagastore.Version) bool { return v.Aggregate == source && !v.Removed }) {
+			return fmt.Errorf("%w: source %s has no destination, so its rows would go nowhere; apply its destination files first",
+				ErrInvalid, source)
+		}
+	}
+	return nil
+}
+
+// recordBackfill adds the request for a backfill to the audit log. It precedes the first row, because a killed run may be
+// finished by someone else.
+func (p *streamPlan) recordBackfill(ctx context.Context, d Decisions) error {
+	source := p.stream.Report.Source
+	if !slices.Contains(p.cfg.Stream.Backfill, source) {
+		return nil
+	}
+	action := "backfill all rows"
+	if since := p.cfg.Stream.Since; !since.IsZero() {
+		action = "backfill since " + since.UTC().Format(time.RFC3339)
+	}
+	return sagastore.RecordAction(ctx, p.cfg.Pool, action, "source:"+source, d.auditInfo())
+}
