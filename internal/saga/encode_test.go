@@ -276,7 +276,7 @@ func (w *world) decodeJournal(in string) (sagas []*saga.Saga, cancelMarker int64
 	}
 	in = in[1:]
 	for e := range w.b.plans {
-		s := &saga.Saga{ID: eventID(e), Kind: w.b.kinds[e], Version: version(e), State: saga.State(in[0] & 7)}
+		s := &saga.Saga{ID: eventID(e), EventType: eventType(e), Kind: w.b.kinds[e], Version: version(e), State: saga.State(in[0] & 7)}
 		if in[0]>>3&1 != 0 {
 			s.CancelLimit = w.b.cancel
 		}

@@ -87,8 +87,7 @@ func (w *world) applied(err error, may ...error) bool {
 
 func (w *world) ingest(e, d int) {
 	if w.b.late[d] {
-		p := w.planned(d)
-		w.applied(w.agg.Join(w.env(), eventID(e), p), saga.ErrAlreadyPlanned, saga.ErrAlreadyCompensated, saga.ErrSuperseded)
+		w.replay(e, d)
 		return
 	}
 	for x := range e + 1 {
@@ -99,7 +98,7 @@ func (w *world) ingest(e, d int) {
 }
 
 func (w *world) event(e int) saga.Event {
-	ev := saga.Event{ID: eventID(e), Type: "Event", Kind: w.b.kinds[e], Version: version(e), Lost: w.lostPeriodOf(e)}
+	ev := saga.Event{ID: eventID(e), Type: eventType(e), Kind: w.b.kinds[e], Version: version(e), Lost: w.lostPeriodOf(e)}
 	if w.b.uncompared[e] {
 		ev.Uncompared = "no value"
 	}

@@ -50,8 +50,8 @@ type Rules struct {
 	KeysAcrossCredentials bool `json:",omitempty"`
 	// Conditional indicates that the step may be skipped because its condition is false.
 	Conditional bool `json:",omitempty"`
-	// ConditionsRead lists the destinations in After whose responses the step's conditions read. The
-	// store uses it to refuse a replay that comes after those conditions were tested.
+	// ConditionsRead lists the destinations in After whose responses the step's conditions read. A
+	// replay to one of them is refused once those conditions have been tested.
 	ConditionsRead []string `json:",omitempty"`
 	// IgnoreRejections prevents a rejection from triggering compensation.
 	IgnoreRejections bool `json:",omitempty"`

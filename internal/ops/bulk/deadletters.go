@@ -296,7 +296,7 @@ func skipReasonOf(err error) (reason string, skipped bool) {
 			return refusal.Error(), true
 		}
 	}
-	if errors.Is(err, sagastore.ErrReplayOutOfOrder) {
+	if errors.Is(err, saga.ErrReplayOutOfOrder) {
 		return err.Error(), true
 	}
 	if errors.Is(err, sagastore.ErrDeadLetterClosed) {

@@ -27,7 +27,7 @@ var rejections = []error{
 	saga.ErrNotGivenUp, saga.ErrUnwanted, saga.ErrNoDelay, saga.ErrIrreversible, saga.ErrBeingUndone, saga.ErrRedoInDoubt,
 	saga.ErrDebt, saga.ErrOtherSuccess, saga.ErrRepeat, saga.ErrExtraCreate, sagastore.ErrStaleSelection, sagastore.ErrForeignResponse,
 	saga.ErrAlreadyCompensated, saga.ErrCompletedManually, saga.ErrNoPendingDecision, saga.ErrNotCreate, sagastore.ErrCancelRejected,
-	sagastore.ErrReplayOutOfOrder, sagastore.ErrAmbiguousID, sagastore.ErrUnverifiable,
+	saga.ErrReplayOutOfOrder, sagastore.ErrAmbiguousID, sagastore.ErrUnverifiable,
 	saga.ErrEffectUnknown, ErrBlocked, ErrEmptyPlan, ErrState, ErrStale, ErrChanged,
 }
 

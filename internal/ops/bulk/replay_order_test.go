@@ -44,7 +44,7 @@ func (r replayer) replay(destination string) {
 
 func (r replayer) requireRefusal(destination, reason string) {
 	r.t.Helper()
-	want := PlannedSteps{Destination: destination, Effect: Skip, Reason: sagastore.ErrReplayOutOfOrder.Error() + ": " + reason, Steps: 1}
+	want := PlannedSteps{Destination: destination, Effect: Skip, Reason: saga.ErrReplayOutOfOrder.Error() + ": " + reason, Steps: 1}
 	require.Equal(r.t, []PlannedSteps{want}, r.preview(destination).Steps)
 }
 

@@ -281,7 +281,7 @@ type Admission struct {
 }
 
 // PreviewRetry reports how Retry would treat an event. It may return ErrNotComparable, or
-// ErrReplayOutOfOrder if the event should stay a dead letter.
+// saga.ErrReplayOutOfOrder if the event should stay a dead letter.
 func (dl *DeadLetters) PreviewRetry(ctx context.Context, e *Event) (Admission, error) {
 	b := &pgx.Batch{}
 	prior := queuePriorEvents(b, []*Event{e}, nil)

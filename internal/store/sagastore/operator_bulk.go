@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"slices"
 
 	"github.com/jackc/pgx/v5"
 
@@ -50,42 +49,6 @@ type BeforeCommitFunc func(context.Context, pgx.Tx, []Released) error
 // ErrStaleSelection is the result for a step that has been attempted since it was selected.
 var ErrStaleSelection = errors.New("step has been attempted since it was selected")
 
-// JoinAll is like RetryAll but adds steps to sagas whose plans lack them, and starts sagas for
-// events stored by Learn. It also restarts unsent notices. Errors from saga.Aggregate.Join and Resend are
-// reported in the results.
-func (o *Operator) JoinAll(ctx context.Context, steps []SelectedStep, limit int, by Action, beforeCommit BeforeCommitFunc) error {
-	return o.releaseAll(ctx, "replay", steps, limit, by, beforeCommit, func(u *unitOfWork, a *saga.Aggregate, p SelectedStep) error {
-		ev := saga.Event{ID: p.Saga}
-		found := a.Find(p.Saga)
-		if found != nil {
-			ev.Type = found.EventType
-		} else if err := u.loadStoredEvent(ctx, Key{a.Type, a.Key}, &ev); err != nil {
-			return err
-		}
-		v := u.store.catalog.latest(p.Dest, ev.Type)
-		if v == nil {
-			return fmt.Errorf("%w: %s does not subscribe to %s", ErrUnknownVersion, p.Dest, ev.Type)
-		}
-		joined := saga.Planned{Dest: p.Dest, SpecVersion: v.Version, Rules: &v.Rules}
-		if found == nil {
-			if err := u.store.catalog.checkReplayOrder(a, &saga.Saga{EventType: ev.Type, Version: ev.Version}, v); err != nil {
-				return err
-			}
-			return a.JoinNew(u.env, ev, joined)
-		}
-		if slices.ContainsFunc(v.FormerNames, func(name string) bool { return found.Step(name, saga.Do) != nil }) {
-			return saga.ErrAlreadyPlanned
-		}
-		if t := found.Step(p.Dest, saga.Do); t != nil && t.IsUnsentNotice() {
-			return a.Resend(u.env, p.Saga, p.Dest, saga.Do)
-		}
-		if err := u.store.catalog.checkReplayOrder(a, found, v); err != nil {
-			return err
-		}
-		return a.Join(u.env, p.Saga, joined)
-	})
-}
-
 // ErrVersionUnchanged is RedoAll's result for a step whose destination has no newer version that
 // subscribes to the event. A Go handler needs no newer one, because the fix may be in its code.
 var ErrVersionUnchanged = errors.New("destination file has not changed, so the request would be the same; resend a call that is missing")
@@ -110,7 +73,7 @@ func (o *Operator) RedoAll(ctx context.Context, steps []SelectedStep, limit int,
 		if v == nil || v.Version <= t.SpecVersion && !v.Rules.Handler {
 			return ErrVersionUnchanged
 		}
-		return a.Redo(u.env, p.Saga, saga.Planned{Dest: p.Dest, SpecVersion: v.Version, Rules: &v.Rules})
+		return a.Redo(u.env, p.Saga, fileOf(v).Planned)
 	})
 }
 

@@ -1,0 +1,66 @@
+package saga_test
+
+import (
+	"slices"
+	"strconv"
+
+	"github.com/ebbline/ebb/internal/saga"
+)
+
+// modelFiles implements saga.Files. Each event has a type of its own, which is its index.
+type modelFiles struct{ w *world }
+
+func eventType(e int) string { return strconv.Itoa(e) }
+
+func (f modelFiles) Latest(dest, ofType string) *saga.File {
+	for e := range f.w.b.plans {
+		if eventType(e) == ofType && f.w.b.planned(e, destIndex(dest)) {
+			return &saga.File{Planned: f.w.planned(destIndex(dest))}
+		}
+	}
+	return nil
+}
+
+func (modelFiles) Successor(string) *saga.File { return nil }
+
+// replay simulates an operator replaying event e to a destination that is in no plan.
+func (w *world) replay(e, d int) {
+	if w.step(e, d, do) != nil {
+		return
+	}
+	files := modelFiles{w}
+	why := w.whyOutOfOrder(e, d)
+	err := w.agg.Replay(w.env(), w.event(e), files.Latest(destNames[d], eventType(e)), files)
+	accepted := w.applied(err, saga.ErrAlreadyCompensated, saga.ErrSuperseded, saga.ErrReplayOutOfOrder)
+	if accepted && why != "" {
+		w.violate("T4: %s is replayed %s", undoUnit{e, d}, why)
+	}
+}
+
+// whyOutOfOrder returns why the missed call of event e to d can no longer or not yet run in its
+// turn, or "".
+func (w *world) whyOutOfOrder(e, d int) string {
+	for _, name := range w.rules[d].After {
+		earlier := destIndex(name)
+		if w.b.planned(e, earlier) && w.step(e, earlier, do) == nil {
+			return "before " + undoUnit{e, earlier}.String() + ", which it runs after"
+		}
+	}
+	for _, s := range w.agg.Sagas {
+		for _, t := range s.Steps {
+			if t.Dir != saga.Do || isNotice(t) || !isForward(s) || eventIndex(s) < e {
+				continue
+			}
+			ahead := undoUnit{eventIndex(s), destIndex(t.Dest)}
+			mayBeInEffect := t.State == saga.Succeeded || t.State == saga.Calling || t.InDoubt()
+			if ahead.e > e && mayBeInEffect && slices.Contains(t.Rules.After, destNames[d]) {
+				return "after " + ahead.String() + ", which runs after it"
+			}
+			isDecided := mayBeInEffect || t.State == saga.Skipped && t.Epoch > 0
+			if isDecided && slices.Contains(t.Rules.ConditionsRead, destNames[d]) {
+				return "after the condition of " + ahead.String() + " was tested"
+			}
+		}
+	}
+	return ""
+}
