@@ -68,7 +68,6 @@ func TestWaitingChange_ReportsTheEventsOfTheTypeThatItAdds(t *testing.T) {
 	s.ship("shipped", "")
 	require.NoError(t, s.deploy(wider))
 	require.Equal(t, map[string][]string{"charge": {"shipped"}}, s.missedOrders())
-	require.Empty(t, s.missedEvents().Substitutes)
 }
 
 func TestRefusedDestination_IsRecognizedByItsFile(t *testing.T) {
@@ -168,7 +167,7 @@ func (s *shop) missedEvents() sagastore.Missed {
 	return all[0]
 }
 
-func TestMissedEvents_NameTheProviderThatChargedSomeOfThem(t *testing.T) {
+func TestMissedEvents_OmitAnOrderThatTheFormerProviderDeclined(t *testing.T) {
 	t.Parallel()
 	const oldPath = "consumers/old.yaml"
 	const newPath = "consumers/new.yaml"
@@ -180,31 +179,5 @@ func TestMissedEvents_NameTheProviderThatChargedSomeOfThem(t *testing.T) {
 		"{ event: order.placed, payload: { total: 50 }, calls: [{ destination: old, response: { status: 402 }, result: rejected }] }")
 	require.NoError(t, s.deploy(flowtest.Files{oldPath: switchedOff, newPath: provider(t, "new", "true")}))
 
-	missed := s.missedEvents()
-	require.Equal(t, []string{"paid"}, missed.Aggregates)
-	require.Equal(t, []string{"old"}, missed.Substitutes)
-	require.Equal(t, 1, missed.Substituted)
-}
-
-func TestMissedEvents_NameARemovedProviderThatMayStillCharge(t *testing.T) {
-	t.Parallel()
-	const otherPath = "consumers/other.yaml"
-	charge := provider(t, "charge", "true") + "distinct_from: other\n"
-	other := provider(t, "other", "true") + "distinct_from: charge\n"
-	s := newShop(t, flowtest.Files{chargePath: charge, otherPath: other})
-	s.cfg.Prune = true
-	require.NoError(t, s.register(flowtest.Files{otherPath: other}))
-	s.Play("waiting", wording.Waiting,
-		"{ event: order.placed, payload: { total: 50 }, calls: [{ destination: other, result: retry, response: { status: 429 } }] }")
-	require.NoError(t, s.register(flowtest.Files{chargePath: charge}))
-	require.Equal(t, []string{"other"}, s.missedEvents().Substitutes)
-}
-
-func TestMissedEvents_NameNoDestinationThatIsUnchanged(t *testing.T) {
-	t.Parallel()
-	s := newShop(t, flowtest.Files{"consumers/deposit.yaml": provider(t, "deposit", "true")})
-	require.Error(t, s.deploy(flowtest.Files{chargePath: "destination: ["}))
-	s.place("unpaid", "deposit")
-	require.NoError(t, s.deploy(flowtest.Files{chargePath: provider(t, "charge", "true")}))
-	require.Empty(t, s.missedEvents().Substitutes)
+	require.Equal(t, []string{"paid"}, s.missedEvents().Aggregates)
 }

@@ -37,10 +37,6 @@ func missedFinding(m sagastore.Missed, all []sagastore.Missed) inspect.Finding {
 	f := inspect.Finding{Code: EventsMissed, Subject: "destination " + m.Destination, Since: m.First}
 	f.Message = fmt.Sprintf("destination %s missed %s while it was inactive or did not subscribe to them, including those of %s",
 		m.Destination, wording.Quantity(m.Events, "event"), strings.Join(m.Aggregates, ", "))
-	if m.Substituted > 0 {
-		f.Message += fmt.Sprintf("; for %s of these events, %s has made or may still make a call for the same %s, "+
-			"and has been changed or removed since", wording.Number(m.Substituted), strings.Join(m.Substitutes, " or "), wording.Noun(m.Source))
-	}
 	// The period may include other events that the destination has never received.
 	replay := suggest.Replay(m.Destination, m.First, m.Last)
 	accept := suggest.AcceptMissedEvents(m.Destination)
@@ -63,23 +59,16 @@ func missedFinding(m sagastore.Missed, all []sagastore.Missed) inspect.Finding {
 	}
 	send := sendAll.If("it does, and nothing else has done its work").
 		WithNote("a call that would be out of order is skipped; check whether its order lacks anything, settle that, and accept the loss")
-	giveUp := accept.If("it does not, or another destination or your own code has done its work")
+	giveUp := accept.If("it does not, or the work has been done for every one of them")
 	if hasBoth {
 		giveUp = giveUp.WithNote("this also gives up on its events that cannot be replayed")
 	}
-	if m.Substituted == 0 {
-		f.Fix = replay.WithChoice(suggest.Ask(question, send, giveUp))
-		return f
-	}
 
-	// A replay of the whole period could repeat the work of a substitute, such as a former provider's charges.
-	substitute := strings.Join(m.Substitutes, " or ")
+	// Ebb cannot tell that another destination does the same work, so the answer that repeats none of it comes first.
 	sendOthers := suggest.Answer{
-		If:   "it does, and " + substitute + " does the same work",
-		Note: "wait until the calls of " + substitute + " have finished; then add --except-ids to the replay, to leave out what is done",
+		If:   "it does, but another destination or your own code has done some of its work",
+		Note: "wait until those calls have finished; then add --except-ids to the replay, to leave out what is done",
 	}
-	send.If = "it does, and no other destination does the same work"
-	giveUp.If = "it does not, or the work has been done for every one of them"
 	f.Fix = replay.WithChoice(suggest.Ask(question, sendOthers, send, giveUp))
 	return f
 }

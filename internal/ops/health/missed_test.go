@@ -27,12 +27,10 @@ func TestMissedFinding_ReplaysNoEventBeforeTheFirstOrAfterTheLast(t *testing.T) 
 	require.Contains(t, fix, "ebb replay crm --since 2026-01-01T09:00:00.638001Z --until 2026-01-01T09:00:01.638002Z")
 }
 
-func TestMissedFinding_DoesNotSuggestRepeatingTheWorkOfASubstitute(t *testing.T) {
+func TestMissedFinding_FirstOffersToLeaveOutWorkThatIsDone(t *testing.T) {
 	t.Parallel()
-	// That email has all three events does not mean that stripe has charged them all.
-	missed := sagastore.Missed{Destination: "adyen", Replayable: true, Events: 3, Substitutes: []string{"email", "stripe"}, Substituted: 3}
+	missed := sagastore.Missed{Destination: "adyen", Replayable: true, Events: 3}
 	finding := missedFinding(missed, []sagastore.Missed{missed})
-	require.Contains(t, finding.Message, "for 3 of these events, email or stripe has made")
 	require.Contains(t, finding.Fix.Args, "--dry-run")
 	require.Contains(t, finding.Fix.Choice.Answers[0].Note, "--except-ids")
 }

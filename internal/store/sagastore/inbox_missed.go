@@ -25,11 +25,6 @@ type Missed struct {
 	First, Last time.Time
 	// Aggregates holds the aggregate IDs of the earliest events.
 	Aggregates []string
-	// Substitutes are the destinations that may do the work instead, such as a former payment provider. Each has
-	// made or may still make a call for the aggregate of one of the events, and has been changed or removed since.
-	Substitutes []string
-	// Substituted is the number of events for whose aggregate a substitute has made or may still make a call.
-	Substituted int
 	// HasCreates reports whether any of the events is a create.
 	HasCreates bool
 }
@@ -186,28 +181,38 @@ func interruptions(latest *Version, versions []*Version, acceptedAt time.Time) (
 	return found
 }
 
-// substitutesSQL selects the [Missed.Substitutes] of an event e. It reads all sagas of the aggregate, because a charge at
-// shipment can stand in for one that was missed when the order was placed.
-const substitutesSQL = `SELECT DISTINCT t.destination FROM ebb.sagas sibling JOIN ebb.steps t ON t.saga_id = sibling.id
-WHERE (sibling.aggregate_type, sibling.aggregate_id) = (e.aggregate_type, e.aggregate_id) AND t.destination <> ALL (@names)
-	AND t.direction = 'do' AND (t.state NOT IN ('SKIPPED', 'REJECTED', 'ABANDONED') OR t.effect_remains)
-	AND EXISTS (SELECT FROM ebb.destinations d WHERE d.name = t.destination
-		AND (d.version > t.spec_version OR d.version = t.spec_version AND d.removed))
-ORDER BY 1`
-
 // UndoneWithoutSagaSQL is the condition that an event e, which has no saga, belongs to an aggregate that has been
-// canceled or undone. A replay leaves it out, because [saga.Aggregate.JoinNew] would refuse it. A cancel does not count
-// if a later event has outlived it, as a shipment may.
+// canceled or undone. A replay leaves it out, because [saga.Aggregate.JoinNew] would refuse it. The cancel itself is not
+// left out.
 const UndoneWithoutSagaSQL = `(NOT EXISTS (SELECT FROM ebb.cancel_markers c
 		WHERE (c.aggregate_type, c.aggregate_id, c.cancel_event) = (e.aggregate_type, e.aggregate_id, e.id))
-	AND (EXISTS (SELECT FROM ebb.cancel_markers c
-		WHERE (c.aggregate_type, c.aggregate_id) = (e.aggregate_type, e.aggregate_id) AND e.aggregate_version < c.version
-			AND NOT EXISTS (SELECT FROM ebb.sagas later WHERE (later.aggregate_type, later.aggregate_id) = (e.aggregate_type, e.aggregate_id)
-				AND later.aggregate_version > e.aggregate_version AND later.aggregate_version < c.version
-				AND later.kind = 'change' AND later.state IN ('RUNNING', 'COMPLETED')))
-	OR NOT e.is_create AND coalesce((SELECT state NOT IN ('RUNNING', 'COMPLETED') FROM ebb.sagas created
-		WHERE (created.aggregate_type, created.aggregate_id, created.kind) = (e.aggregate_type, e.aggregate_id, 'create')
-			AND created.aggregate_version < e.aggregate_version ORDER BY created.aggregate_version DESC LIMIT 1), false)))`
+	AND (` + canceledWithoutSagaSQL + ` OR ` + followsUndoneCreateSQL + `))`
+
+// canceledWithoutSagaSQL is the condition that a cancel covers an event e, and has been applied. It has not if it covers
+// a saga of the same lifecycle that still stands, as after a shipment. Nor does it stop a create while another one stands.
+const canceledWithoutSagaSQL = `EXISTS (SELECT FROM ebb.cancel_markers c
+	WHERE (c.aggregate_type, c.aggregate_id) = (e.aggregate_type, e.aggregate_id) AND e.aggregate_version < c.version
+		AND NOT EXISTS (SELECT FROM ebb.sagas standing
+			WHERE (standing.aggregate_type, standing.aggregate_id) = (e.aggregate_type, e.aggregate_id)
+				AND standing.aggregate_version < c.version AND standing.kind IN ('create', 'change')
+				AND standing.state IN ('RUNNING', 'COMPLETED')
+				AND (e.is_create AND standing.kind = 'create' OR ` + sameLifecycleSQL + `)))`
+
+// sameLifecycleSQL is the condition that no create separates an event e from the saga standing.
+const sameLifecycleSQL = `NOT (e.is_create AND standing.aggregate_version < e.aggregate_version) AND NOT EXISTS (
+	SELECT FROM ebb.sagas created WHERE (created.aggregate_type, created.aggregate_id, created.kind) = (e.aggregate_type, e.aggregate_id, 'create')
+		AND created.aggregate_version > least(standing.aggregate_version, e.aggregate_version)
+		AND created.aggregate_version <= greatest(standing.aggregate_version, e.aggregate_version))`
+
+// followsUndoneCreateSQL is the condition that the create of an event e has been undone, and that no event between them has
+// outlived it. For example, the return of a shipment is refunded even if the order was canceled before it shipped.
+const followsUndoneCreateSQL = `NOT e.is_create AND coalesce((
+	SELECT created.state NOT IN ('RUNNING', 'COMPLETED') AND NOT EXISTS (SELECT FROM ebb.sagas outliving
+		WHERE (outliving.aggregate_type, outliving.aggregate_id) = (e.aggregate_type, e.aggregate_id)
+			AND outliving.aggregate_version BETWEEN created.aggregate_version AND e.aggregate_version
+			AND outliving.outlives_create AND outliving.state IN ('RUNNING', 'COMPLETED'))
+	FROM ebb.sagas created WHERE (created.aggregate_type, created.aggregate_id, created.kind) = (e.aggregate_type, e.aggregate_id, 'create')
+		AND created.aggregate_version < e.aggregate_version ORDER BY created.aggregate_version DESC LIMIT 1), false)`
 
 // missedSagaSQL is the condition that the saga s of a period i is in effect, and lacks the destination's step.
 const missedSagaSQL = `s.state IN ('RUNNING', 'COMPLETED') AND s.created_at > i.stored_after AND ` + ReplayableKindSQL + `
@@ -249,8 +254,7 @@ const missedSQL = `WITH missed AS (
 	SELECT DISTINCT m.*
 	FROM unnest(@types::text[], @froms::timestamptz[], @tos::timestamptz[], @storedAfters::timestamptz[], @unrouted::bool[])
 		AS i (type, from_at, to_at, stored_after, unrouted), LATERAL (
-		SELECT e.id, e.aggregate_id, e.created_at, e.is_create, ` + isReplayableSQL + ` AS replayable,
-			ARRAY(` + substitutesSQL + `) AS substitutes
+		SELECT e.id, e.aggregate_id, e.created_at, e.is_create, ` + isReplayableSQL + ` AS replayable
 		FROM ebb.events e LEFT JOIN ebb.sagas s ON s.id = e.id
 		WHERE e.aggregate_type = @source AND e.type = i.type AND (@aggregate::text IS NULL OR e.aggregate_id = @aggregate)
 			AND e.created_at BETWEEN greatest(from_at, ` + earliestSQL + `) AND to_at
@@ -259,8 +263,7 @@ const missedSQL = `WITH missed AS (
 	) m
 )
 SELECT replayable, count(*), min(created_at), max(created_at), (array_agg(aggregate_id ORDER BY created_at))[1 : @limit::int],
-	ARRAY(SELECT DISTINCT unnest(other.substitutes) FROM missed other WHERE other.replayable = missed.replayable ORDER BY 1),
-	count(*) FILTER (WHERE substitutes <> '{}'), bool_or(is_create)
+	bool_or(is_create)
 FROM missed GROUP BY 1 ORDER BY 1 DESC`
 
 func readMissed(
