@@ -36,7 +36,7 @@ aggregates are also resent. If a resend could take effect twice, the call needs 
 "ebb saga record" whether the destination has it. This mode also repairs calls that went to a wrong address, such as a sandbox.
 
 Use --mode redo to correct a faulty request. Each call is undone, then repeated with the latest destination file and a
-new idempotency key. Calls that other calls depend on are skipped.
+new idempotency key. Calls that other calls depend on are skipped, and so are those without an undo, except for notices.
 
 The filters for a step (--destination, --direction, --step, --code and --error) are rejected, because the mode selects the step.
 

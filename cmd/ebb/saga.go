@@ -167,7 +167,7 @@ A call in doubt is retried only if Ebb can look it up or resend it safely. Other
 A pending call only keeps waiting.
 
 A call that its order may not want is retried only if you pass its saga ID or its --code. Those codes are extra_create,
-uncompared, dependency_given_up and create_compensated.
+uncompared, dependency_given_up, create_compensated, later_calls and written_during_redo.
 
 Examples:
 

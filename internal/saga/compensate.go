@@ -47,6 +47,7 @@ func (a *Aggregate) startFailing(env Env, s *Saga, cause Step, c Outcome, reason
 // fence stops a saga's forward calls. Steps known not to have taken effect are abandoned, in-doubt
 // steps are resolved, and in-flight attempts are left to finish.
 func (a *Aggregate) fence(env Env, s *Saga) {
+	s.withdrawQuestions(env)
 	for _, t := range s.Steps {
 		if t.Dir != Do {
 			continue

@@ -47,6 +47,7 @@
 //     own saga. It then also waits for the earlier events' calls to all other destinations, except
 //     for those that have Rules.IgnoreRejections and that it does not name.
 //   - A pivot, which is a point of no return, waits as if it depended on an earlier event.
+//   - A required call waits while an earlier event's required call is being resent.
 //   - Every step waits while an earlier event is being undone. It also waits while a compensation
 //     hold delays the decision to undo one.
 //
@@ -92,8 +93,9 @@
 //	                                                       Step.EffectCertain
 //
 //	Resend and redo  An operator repeats a successful      Step.Doubt SuccessInDoubt    resend.go
-//	                 call with Resend or Redo.             Step.Doubt ResendInDoubt
-//	                                                       Step.UndoneByRedo
+//	                 call with Resend or Redo.             Step.Doubt ResendInDoubt     later_calls.go
+//	                 Replay adds a missed one.             Step.UndoneByRedo            redo_outcome.go
+//	                                                       Step.RedoneAt                replay.go
 //
 //	Conflicts        A callback contradicts a final        Step.Conflict                conflict.go
 //	                 result, or a call in doubt is         Step.LeftPending
@@ -138,6 +140,8 @@
 //     that create.
 //   - Skipping a possible repeat or a resend is not giving up. It only dismisses the question.
 //   - A cancel wins over a resend or a redo, and undoes whichever success is in effect.
+//   - A resend or a redo asks first if a later event has made a required call. An event that is
+//     written during a redo parks, unless it is already parked as a possible repeat.
 //   - A conflict changes no result by itself. A retry is refused until an operator has dealt with
 //     it.
 //   - Lost history puts every open call in doubt, unless a delay proves that it cannot have been

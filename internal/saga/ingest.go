@@ -15,6 +15,9 @@ type Event struct {
 	// Uncompared is the reason why the caller could not tell whether the event is a [Repeat], or
 	// "". The steps of such an event park.
 	Uncompared string
+	// OutcomesUntil is the latest time of an outcome that can have reached the service before it wrote
+	// the event, or zero if that is unknown. See [Aggregate.HasRedo].
+	OutcomesUntil Instant
 }
 
 // Planned is one destination of an event's plan.
@@ -123,6 +126,7 @@ func (a *Aggregate) createSaga(env Env, ev Event, plan []Planned, expectBy Insta
 		s.inheritCancel(a.createOf(s))
 		a.dropOnArrival(env, s, ReasonCreateCompensated, reasonFailedWithCreate)
 	}
+	a.parkIfWrittenDuringRedo(ev, s, s.Steps...)
 	return s
 }
 

@@ -12,8 +12,8 @@ var ErrAlreadyPlanned = errors.New("destination already has a step for the event
 // destination triggers compensation. Join may return ErrNoStep, ErrAlreadyPlanned, ErrRepeat,
 // ErrExtraCreate, ErrAlreadyCompensated or, if the destination has already been sent a later event,
 // ErrSuperseded.
-func (a *Aggregate) Join(env Env, id ID, p Planned) error {
-	s := a.Find(id)
+func (a *Aggregate) Join(env Env, ev Event, p Planned) error {
+	s := a.Find(ev.ID)
 	switch {
 	case s == nil:
 		return ErrNoStep
@@ -44,6 +44,7 @@ func (a *Aggregate) Join(env Env, id ID, p Planned) error {
 		s.Steps = s.Steps[:len(s.Steps)-1]
 		return ErrAlreadyCompensated
 	}
+	a.parkIfWrittenDuringRedo(ev, s, t)
 	a.advance(env)
 	return nil
 }
@@ -52,7 +53,7 @@ func (a *Aggregate) Join(env Env, id ID, p Planned) error {
 func (a *Aggregate) JoinNew(env Env, ev Event, p Planned) error {
 	s := &Saga{ID: ev.ID, EventType: ev.Type, Kind: ev.Kind, Version: ev.Version, State: Running}
 	a.insert(s)
-	err := a.Join(env, ev.ID, p)
+	err := a.Join(env, ev, p)
 	if err != nil {
 		a.Sagas = slices.DeleteFunc(a.Sagas, func(x *Saga) bool { return x == s })
 		return err

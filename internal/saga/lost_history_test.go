@@ -160,7 +160,7 @@ func TestLostUndos_ReplayedCallMayHaveBeenUndone(t *testing.T) {
 	t.Parallel()
 	o, s := restoredOrder(t, "voucher")
 	require.NoError(t, o.ResolveHappened(o.env, s.ID, "voucher", Do, UndoNone))
-	require.NoError(t, o.Join(o.env, s.ID, Planned{Dest: "card", Rules: shopRules["card"]}))
+	require.NoError(t, o.Join(o.env, Event{ID: s.ID}, Planned{Dest: "card", Rules: shopRules["card"]}))
 	o.run(wording.Completed, "do card")
 	o.Cancel(o.env, CancelLimit(2), "canceled")
 	o.run(wording.NeedsAction)

@@ -162,7 +162,7 @@ func (w *world) dropWorkers(e, d, dir int) {
 func (w *world) redone(m action) {
 	e := m.e
 	d := m.d
-	if w.undid[e][d] == 0 && w.undoMode(int(e), int(d)) != saga.UndoNone && m.kind != actManual {
+	if w.undid[e][d] == 0 && !w.rules[d].IsNotice() && m.kind != actManual {
 		w.violate("%s was rerun before it was undone", undoUnit{int(e), int(d)})
 	}
 	w.effect[e][d] = unseen
@@ -230,8 +230,12 @@ func (w *world) claim(m action) {
 	// Check the state before the claim.
 	why, exemptions := w.claimAllowed(e, d, dir)
 	untimely := w.whyUntimely(e, d, dir)
+	unasked := w.whyUnasked(e, d, dir)
 	if !w.applyTransition(m, callNone) {
 		return
+	}
+	if unasked != "" {
+		w.violate("T3: %s %s is claimed %s, and no operator was asked", undoUnit{e, d}, directions[dir], unasked)
 	}
 	if untimely != "" {
 		w.violate("T4: %s is sent %s", undoUnit{e, d}, untimely)

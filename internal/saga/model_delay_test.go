@@ -92,10 +92,11 @@ const (
 	flagDelayed = 1 << iota
 	flagAsleep
 	flagSentAfterLoss
+	flagRedone
 )
 
 func (w *world) encodeTimes(t *saga.Step) byte {
-	return bit(t.NotBefore == deadline, 0) | bit(t.Asleep, 1) | bit(t.SentAfterLoss, 2)
+	return bit(t.NotBefore == deadline, 0) | bit(t.Asleep, 1) | bit(t.SentAfterLoss, 2) | bit(t.RedoneAt != 0, 3)
 }
 
 func decodeTimes(in byte, t *saga.Step) {
@@ -105,6 +106,9 @@ func decodeTimes(in byte, t *saga.Step) {
 	if in&flagAsleep != 0 {
 		t.Asleep = true
 		t.Due = deadline
+	}
+	if in&flagRedone != 0 {
+		t.RedoneAt = early
 	}
 	t.SentAfterLoss = in&flagSentAfterLoss != 0
 }

@@ -19,7 +19,9 @@ func pivotAddedLater(dest int) func(*bounds) {
 // pivotEventAddedLater makes every change a pivot event, in a file for which no saga has a step.
 func pivotEventAddedLater(b *bounds) {
 	b.rules[capture].Pivot = false
-	b.policy.PivotEvents = []string{"Event", ""} // a stored state of the model has no event types
+	for e := range maxEvents {
+		b.policy.PivotEvents = append(b.policy.PivotEvents, eventType(e))
+	}
 }
 
 // A pivot also protects the orders whose steps have a version from before it.

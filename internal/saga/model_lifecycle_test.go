@@ -120,6 +120,9 @@ func (w *world) latestLive(e, d int) int {
 // delaysLaterEvent reports whether the earlier saga x has a step that step t of s must wait for, at any
 // destination.
 func (w *world) delaysLaterEvent(x, s *saga.Saga, t *saga.Step) bool {
+	if awaitsResend(x, t) {
+		return true
+	}
 	names := w.earlierNames(eventIndex(s), destIndex(t.Dest))
 	return isForward(x) && (t.Rules.Pivot || len(names) > 0) && slices.ContainsFunc(x.Steps, func(earlier *saga.Step) bool {
 		return w.holds(earlier) && (!earlier.Rules.IgnoreRejections || slices.Contains(names, destIndex(earlier.Dest)))

@@ -193,6 +193,9 @@ func (w *world) operatorActions(out []action, t *saga.Step, m action) []action {
 		return out
 	}
 	add(actOperatorSkip)
+	if t.AsksIfStillNeeded() {
+		return out
+	}
 	happened := w.effect[m.e][m.d] == applied
 	if m.dir == undo {
 		happened = w.undid[m.e][m.d] > 0

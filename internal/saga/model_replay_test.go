@@ -64,3 +64,44 @@ func (w *world) whyOutOfOrder(e, d int) string {
 	}
 	return ""
 }
+
+// In the model, every event is written before any resend or redo.
+
+// whyUnasked returns why an operator must have approved the claim of a step, or "" if none had to,
+// or one may have.
+func (w *world) whyUnasked(e, d, dir int) string {
+	s := w.saga(e)
+	t := stepOf(s, d, dir)
+	if w.retries > 0 || !isForward(s) || t.Rules.IsNotice() {
+		return ""
+	}
+	isRepeated := dir == undo || t.Seq != 0
+	for _, other := range w.agg.Sagas {
+		for _, call := range other.Steps {
+			p := undoUnit{eventIndex(other), destIndex(call.Dest)}
+			if call.Rules.IsNotice() {
+				continue
+			}
+			isInEffect := w.effect[p.e][p.d] == applied && w.undid[p.e][p.d] == 0
+			if isRepeated && p.e > e && isInEffect {
+				return "after the call " + p.String()
+			}
+			isRedo := call.Dir == saga.Undo && isForward(other) && call.State != saga.Skipped
+			if !isRepeated && p.e < e && isRedo && call.Code != saga.ReasonLaterCalls {
+				return "after the redo of " + p.String()
+			}
+		}
+	}
+	return ""
+}
+
+// awaitsResend reports whether do step t must let the earlier saga x finish a resend first.
+func awaitsResend(x *saga.Saga, t *saga.Step) bool {
+	hasAttempt := t.InDoubt() && t.Doubt != saga.HistoryInDoubt
+	if !isForward(x) || isNotice(t) || t.Seq != 0 || hasAttempt {
+		return false
+	}
+	return slices.ContainsFunc(x.Steps, func(earlier *saga.Step) bool {
+		return earlier.Dir == saga.Do && earlier.Seq != 0 && !earlier.State.Terminal() && !isNotice(earlier)
+	})
+}

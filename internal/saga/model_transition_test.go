@@ -35,7 +35,8 @@ func (w *world) transition(m action, finished call) bool {
 		return w.applied(a.Resend(env, id, dest, dir), saga.ErrNotSucceeded, saga.ErrCompletedManually)
 	case actRedo:
 		p := saga.Planned{Dest: dest, SpecVersion: 1, Rules: &w.rules[m.d]}
-		return w.applied(a.Redo(env, id, p), saga.ErrNotSucceeded, saga.ErrCompletedManually, saga.ErrNoUndo, saga.ErrHasDependents)
+		return w.applied(a.Redo(env, id, p), saga.ErrNotSucceeded, saga.ErrCompletedManually, saga.ErrNoUndo, saga.ErrHasDependents,
+			saga.ErrRedoWithoutUndo)
 	case actReclassify, actReclassifyAsRetry:
 		epoch := w.step(int(m.e), int(m.d), int(m.dir)).Response.Epoch
 		return w.applied(a.Reclassify(env, id, dest, dir, epoch, w.result(m, finished)), saga.ErrSuperseded, saga.ErrOpenConflict)
@@ -50,7 +51,8 @@ func (w *world) transition(m action, finished call) bool {
 	case actReverse:
 		return w.applied(w.acceptReversal(m))
 	case actManual:
-		return w.applied(a.ResolveManually(env, id, dest, dir, w.undoMode(int(m.e), int(m.d)), "manual"), saga.ErrOutOfOrder)
+		return w.applied(a.ResolveManually(env, id, dest, dir, w.undoMode(int(m.e), int(m.d)), "manual"), saga.ErrOutOfOrder,
+			saga.ErrBeingRedone)
 	case actOperatorSkip:
 		if a.Find(id).Step(dest, dir).State == saga.Expected { // it may wait for another destination
 			return w.applied(a.SkipStep(env, id, dest, dir, "not needed"), saga.ErrInProgress)

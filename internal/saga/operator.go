@@ -63,6 +63,12 @@ func (a *Aggregate) Retry(env Env, id ID, dest string, dir Direction) error {
 	if err := a.checkResend(s, t); err != nil {
 		return err
 	}
+	if t.Code == ReasonLaterCalls && dir == Do { // the order still needs the call
+		t.restart(env)
+		t.startResend(env)
+		a.advance(env)
+		return nil
+	}
 	switch {
 	case t.InDoubt() && !t.resolvable(), t.keyExpired(env) && !t.Pending() && !t.Rules.HasLookup(dir):
 		return ErrUnresolved
@@ -140,10 +146,14 @@ func (a *Aggregate) ResolveManually(env Env, id ID, dest string, dir Direction, 
 		return ErrNoStep
 	}
 
+	if dir == Do && a.mayBuildOnRedo(s, t) {
+		return ErrBeingRedone
+	}
+
 	// A call that has parked after an attempt has had its turn. The others may still have to wait.
 	// So does a second attempt, whose other calls would otherwise start beside the first.
 	isSecondCreate := s.Kind == ExtraCreate || a.liveCreateBeside(s) != nil
-	parkedBeforeItsTurn := isSecondCreate || t.Code.ParksWholeEvent() || t.Code.LacksBasis()
+	parkedBeforeItsTurn := isSecondCreate || t.Code.ParksWholeEvent() || t.Code.LacksBasis() || t.Code == ReasonWrittenDuringRedo
 	isOpenUndo := dir == Undo && !t.EffectRemains
 	if (t.State == Ready || parkedBeforeItsTurn || isOpenUndo) && !a.mayStart(s, t) {
 		return ErrOutOfOrder
@@ -203,7 +213,7 @@ func (a *Aggregate) ResolveNotHappened(env Env, id ID, dest string, dir Directio
 	if !t.isIdle() {
 		return ErrInProgress
 	}
-	if !t.InDoubt() {
+	if !t.InDoubt() || t.AsksIfStillNeeded() {
 		return ErrNotInDoubt
 	}
 
@@ -266,6 +276,7 @@ func (a *Aggregate) continueCallWithoutEffect(env Env, s *Saga, t *Step, needsNe
 // parks it if it has no stored request to send.
 func (s *Saga) continueUndoWithoutEffect(env Env, u *Step, needsNewKey bool) {
 	switch {
+	case u.Code == ReasonLaterCalls: // the finding does not say that the redo should go on
 	case s.Step(u.Dest, Do).UndoMode.parkReason() != "":
 		u.park(ReasonNoRequest, "had no effect and has no request to send")
 	case needsNewKey: // only the caller of Retry can render the new request
@@ -374,7 +385,8 @@ func (a *Aggregate) checkUndoOfEvent(s *Saga) error {
 	// up.
 	for _, undone := range append(a.dependentsOf([]*Saga{s}), s) {
 		for _, t := range undone.Steps {
-			isUnderway := !t.awaitsTurn() && !t.State.Terminal() && undone.SkipGivesUp(t)
+			isBeforeItsTurn := t.awaitsTurn() || t.Code == ReasonWrittenDuringRedo && !a.mayStart(undone, t)
+			isUnderway := !isBeforeItsTurn && !t.State.Terminal() && undone.SkipGivesUp(t)
 			if t.Rules.ParkRejections && (isUnderway || undone.Lacks(t)) {
 				return ErrDebt
 			}
@@ -404,7 +416,7 @@ func (a *Aggregate) ResolveRejected(env Env, id ID, dest string, dir Direction, 
 		return ErrNoStep
 	case !t.isIdle():
 		return ErrInProgress
-	case !t.InDoubt() && t.Response.Kind == 0:
+	case !t.InDoubt() && t.Response.Kind == 0, t.AsksIfStillNeeded():
 		return ErrNotInDoubt
 	case t.Conflict == ConflictOpen:
 		return ErrOpenConflict

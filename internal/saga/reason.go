@@ -41,6 +41,12 @@ const (
 	// ReasonConditionFalse marks a parked step that may be owed, although its retry found nothing
 	// to send.
 	ReasonConditionFalse ReasonCode = "condition_false"
+	// ReasonLaterCalls marks a resend, or the undo of a redo, that is parked because a later event may
+	// have replaced or reversed its call. CodeArg lists the destinations of the later calls.
+	ReasonLaterCalls ReasonCode = "later_calls"
+	// ReasonWrittenDuringRedo marks a parked call of an event that may name the ID which a redo has
+	// replaced. CodeArg lists the destinations of the redone calls.
+	ReasonWrittenDuringRedo ReasonCode = "written_during_redo"
 	// ReasonUnsafeToResend marks a step that is parked in doubt because its destination is not
 	// idempotent.
 	ReasonUnsafeToResend ReasonCode = "unsafe_to_resend"
@@ -129,7 +135,13 @@ func (c ReasonCode) ParksWholeEvent() bool { return c == ReasonUncompared || c =
 // NeedsApproval reports whether the code parks a call because only an operator can know if it
 // should be made.
 func (c ReasonCode) NeedsApproval() bool {
-	return c.ParksWholeEvent() || c == ReasonCreateCompensated || c == ReasonCanceledFirst
+	return c.ParksWholeEvent() || c == ReasonCreateCompensated || c == ReasonCanceledFirst || c.ConcernsRepeatedCall()
+}
+
+// ConcernsRepeatedCall reports whether the code parks a step because a resend or a redo has met a
+// later event.
+func (c ReasonCode) ConcernsRepeatedCall() bool {
+	return c == ReasonLaterCalls || c == ReasonWrittenDuringRedo
 }
 
 // LacksBasis reports whether the code parks a step because what it builds on was given up or
@@ -147,6 +159,7 @@ var ReasonCodes = []ReasonCode{
 	ReasonConnectionClosed, ReasonBadResponse, ReasonInterrupted, ReasonRenderFailed, ReasonNoRoute, ReasonHandlerError,
 	ReasonCreateCompensated, ReasonDependencyGivenUp, ReasonConditionFalse, ReasonNoEncryptionKey, ReasonInvalidDelay,
 	ReasonHandlerPanicked, ReasonHandlerTimeout, ReasonAbortFailed, ReasonAddressChanged,
+	ReasonLaterCalls, ReasonWrittenDuringRedo,
 }
 
 // Failure is what an attempt got instead of a success. It outlasts the step's Code, which says what

@@ -135,6 +135,9 @@ func (a *Aggregate) succeed(env Env, s *Saga, t *Step, r Result) {
 		}
 		return
 	}
+	if s.awaitsNewCall(t) {
+		t.RedoneAt = env.Now
+	}
 	if t.Seq == 0 {
 		t.Seq = a.nextSeq()
 	}
@@ -145,6 +148,7 @@ func (a *Aggregate) succeed(env Env, s *Saga, t *Step, r Result) {
 	case s.State == Compensated:
 		s.State = Compensating
 	case s.State == Completed && !s.Reopened():
+		s.dateRedos(env)
 		a.emitSaga(env, SagaCompleted, s) // republish to include this step
 	}
 }

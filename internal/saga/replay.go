@@ -16,6 +16,10 @@ import (
 // of the files' `after`.
 var ErrReplayOutOfOrder = errors.New("the call would be out of order")
 
+// ErrCallMoved is returned by Replay if the destination has a required call for another event of the
+// order, whose type its file no longer lists. That call has probably moved to the missed event.
+var ErrCallMoved = errors.New("the call may be made twice")
+
 // File is a version of a destination's file.
 type File struct {
 	Planned
@@ -33,11 +37,11 @@ type Files interface {
 
 // Replay gives an event its missed call to the destination of f. It restarts a notice that ran out
 // of retries, and starts the saga of an event that has none. Replay may return ErrReplayOutOfOrder,
-// or an error of Join or Resend.
+// ErrCallMoved, or an error of Join or Resend.
 func (a *Aggregate) Replay(env Env, ev Event, f *File, files Files) error {
 	s := a.Find(ev.ID)
 	if s == nil {
-		if err := a.checkReplayOrder(&Saga{EventType: ev.Type, Version: ev.Version}, f, files); err != nil {
+		if err := a.checkReplay(&Saga{EventType: ev.Type, Version: ev.Version}, f, files); err != nil {
 			return err
 		}
 		return a.JoinNew(env, ev, f.Planned)
@@ -49,10 +53,10 @@ func (a *Aggregate) Replay(env Env, ev Event, f *File, files Files) error {
 	default:
 		return ErrAlreadyPlanned
 	}
-	if err := a.checkReplayOrder(s, f, files); err != nil {
+	if err := a.checkReplay(s, f, files); err != nil {
 		return err
 	}
-	return a.Join(env, ev.ID, f.Planned)
+	return a.Join(env, ev, f.Planned)
 }
 
 // CheckLateCall returns ErrReplayOutOfOrder if it is too late for an event's call to the destination
@@ -65,13 +69,27 @@ func (a *Aggregate) CheckLateCall(ev Event, f *File, files Files) error {
 	return a.checkCallsAhead(ev.Version, f.Dest, files)
 }
 
-// checkReplayOrder returns ErrReplayOutOfOrder if it is too late or too early to give s its missed
-// call to the destination of f.
-func (a *Aggregate) checkReplayOrder(s *Saga, f *File, files Files) error {
+// checkReplay returns why s must not get its missed call to the destination of f.
+func (a *Aggregate) checkReplay(s *Saga, f *File, files Files) error {
 	if err := a.checkCallsAhead(s.Version, f.Dest, files); err != nil {
 		return err
 	}
-	return s.checkPredecessors(f, files, true)
+	if err := s.checkPredecessors(f, files, true); err != nil {
+		return err
+	}
+	return a.checkMovedCall(f, files)
+}
+
+// checkMovedCall returns ErrCallMoved if the order has the call under another event. For example, a
+// label was bought for label.requested, and its file now buys it for order.placed instead.
+func (a *Aggregate) checkMovedCall(f *File, files Files) error {
+	for _, s := range forward(a.Sagas) {
+		t := s.callTo(f)
+		if t != nil && t.isRequired() && s.hasMadeOrWillMake(t) && files.Latest(f.Dest, s.EventType) == nil {
+			return fmt.Errorf("%w: %s has a call for %s, which its file no longer lists", ErrCallMoved, f.Dest, s.EventType)
+		}
+	}
+	return nil
 }
 
 // checkCallsAhead returns ErrReplayOutOfOrder if a required call can no longer wait for the missed

@@ -16,6 +16,9 @@ import (
 // A resent step keeps its prior success, and stays in doubt, until it succeeds again or a lookup
 // shows that the effect is gone. Whatever becomes of the resend, compensation undoes that success.
 // See [Doubt].
+//
+// Neither goes on unasked once the order has later calls (later_calls.go). Nor does an event that
+// may name the ID which a redo has replaced (redo_outcome.go).
 
 // Errors returned by Resend and Redo.
 var (
@@ -29,6 +32,11 @@ var (
 	// the step.
 	ErrHasDependents = errors.New("a later step or event depends on it; correct the call at the destination, and keep its ID; " +
 		"a dependent call that was skipped in doubt counts until you record that it did not happen")
+	// ErrRedoWithoutUndo is returned by Redo for a call with `undo: none`, unless it is a notice.
+	ErrRedoWithoutUndo = errors.New("the call has no undo, so a redo would make it twice; correct it at the destination")
+	// ErrBeingRedone is returned by ResolveManually while an earlier call is being redone. For
+	// example, a ticket that is issued by hand would name the seat that is about to be replaced.
+	ErrBeingRedone = errors.New("an earlier call is being redone, and gets a new ID; let the redo finish, and then work with that ID")
 	// ErrResendInDoubt is returned by SkipStep for a resend that may have replaced a lost effect
 	// with one that Ebb could not undo.
 	ErrResendInDoubt = errors.New("the resend may have had an effect of its own; record it as happened or rejected first")
@@ -41,7 +49,8 @@ var (
 // step is then looked up, or resent with the same key. If neither is safe, it is parked; see
 // [Step.AwaitsConfirmation]. It keeps its position in the completion order, and its undo request is
 // rendered from the new response. A rejection parks it, and compensation then undoes the earlier
-// success. An undo step can be resent only after its saga is compensated.
+// success. An undo step can be resent only after its saga is compensated. If a later event has made
+// a required call, a do step first parks; see [Step.AsksIfStillNeeded].
 //
 // Resend also sends a notice that ran out of retries. It may then return ErrAlreadyCompensated or
 // ErrSuperseded.
@@ -60,19 +69,29 @@ func (a *Aggregate) Resend(env Env, id ID, dest string, dir Direction) error {
 	}
 	t.reopen(env)
 	t.Doubt = SuccessInDoubt
-	switch {
-	case t.Rules.HasLookup(dir):
-		t.moveTo(Resolving)
-	case !t.Rules.canResend(dir):
-		t.park(ReasonUnsafeToResend, "not resent, because the destination is not idempotent and there is no lookup")
-	case t.keyWindowElapsed(env):
-		t.park(ReasonKeyExpired, "not resent, because the idempotency key has expired and there is no lookup")
+	if later := a.laterCalls(s, (*Saga).hasMade); t.isRequired() && len(later) > 0 {
+		t.parkForLaterCalls(later)
+	} else {
+		t.startResend(env)
 	}
 	if dir == Undo {
 		s.State = Compensating
 	}
 	a.advance(env)
 	return nil
+}
+
+// startResend has a reopened step looked up, or parks it if its destination would not recognize the
+// request. Otherwise the step stays WAITING, and is resent in its turn.
+func (t *Step) startResend(env Env) {
+	switch {
+	case t.Rules.HasLookup(t.Dir):
+		t.moveTo(Resolving)
+	case !t.Rules.canResend(t.Dir):
+		t.park(ReasonUnsafeToResend, "not resent, because the destination is not idempotent and there is no lookup")
+	case t.keyWindowElapsed(env):
+		t.park(ReasonKeyExpired, "not resent, because the idempotency key has expired and there is no lookup")
+	}
 }
 
 // UnsafeResendCodes lists the codes of a step that is parked because its destination would not
@@ -102,7 +121,8 @@ func (t *Step) clearDoubtByOperator() {
 // Redo undoes a step of a completed saga and, once the undo is confirmed, reruns the step with a
 // new key and the destination version given by p. A rejection parks the step. No dependent step may
 // have taken effect. If the call may have been redone in a lost period, the undo and the new call
-// start in doubt.
+// start in doubt. If a later event has a required call, the undo first parks; see
+// [Step.AsksIfStillNeeded].
 func (a *Aggregate) Redo(env Env, id ID, p Planned) error {
 	s, t := a.findStep(id, p.Dest, Do)
 	switch {
@@ -114,6 +134,8 @@ func (a *Aggregate) Redo(env Env, id ID, p Planned) error {
 		return ErrCompletedManually
 	case t.UndoMode.parkReason() != "":
 		return ErrNoUndo
+	case t.UndoMode == UndoNone && (t.isRequired() || !p.Rules.IsNotice()):
+		return ErrRedoWithoutUndo
 	case a.hasDependents(undoUnit{saga: s, do: t}):
 		return ErrHasDependents
 	}
@@ -123,8 +145,11 @@ func (a *Aggregate) Redo(env Env, id ID, p Planned) error {
 	}
 	u := s.createUndo(&done)
 	s.markNewUndoInDoubt(u, t)
-	if t.UndoMode == UndoNone {
+	switch later := a.laterCalls(s, (*Saga).hasMadeOrWillMake); {
+	case t.UndoMode == UndoNone:
 		u.finish(Succeeded, "undo: none")
+	case len(later) > 0:
+		u.parkForLaterCalls(later)
 	}
 	a.advance(env)
 	return nil

@@ -113,6 +113,7 @@ func (a *Aggregate) Restore(env Env, history PublishedHistory) []RestoredStep {
 		a.restoreSaga(env, p)
 	}
 	restored = append(restored, a.applyResults(env, history.Steps, current, a.restoreUndo)...)
+	a.parkBehindLostRedos(history.Lost)
 	a.advance(env)
 	return restored
 }
@@ -193,6 +194,9 @@ func (a *Aggregate) restoreStep(env Env, p PublishedStep) *Step {
 		t.Failure = p.Failure
 		return t
 	case p.Kind == StepSucceeded:
+		if s.awaitsNewCall(t) {
+			t.RedoneAt = env.Now
+		}
 		a.restoreSuccess(s, t, p)
 		return t
 	}

@@ -48,6 +48,6 @@ func TestJoin_ParksUncomparedEvent(t *testing.T) {
 	t.Parallel()
 	a := &saga.Aggregate{}
 	ingestAt(a, saga.Event{ID: eventID(0), Kind: saga.Change, Version: 1, Uncompared: "no value"}, "A", after())
-	require.NoError(t, a.Join(saga.Env{Now: early}, eventID(0), saga.Planned{Dest: "B", Rules: &saga.Rules{}}))
+	require.NoError(t, a.Join(saga.Env{Now: early}, saga.Event{ID: eventID(0)}, saga.Planned{Dest: "B", Rules: &saga.Rules{}}))
 	require.Equal(t, saga.ReasonUncompared, a.Find(eventID(0)).Step("B", saga.Do).Code)
 }

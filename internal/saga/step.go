@@ -136,7 +136,8 @@ type Step struct {
 
 	// UndoneByRedo marks a successful undo that [Aggregate.Redo] requested.
 	UndoneByRedo bool
-	// RedoneAt is when the new call of the latest redo succeeded.
+	// RedoneAt is when the new call of the latest redo succeeded. It moves on whenever a success
+	// completes the saga again, because only then is the outcome published.
 	RedoneAt Instant
 
 	// Conflicts.

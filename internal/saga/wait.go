@@ -144,9 +144,13 @@ func (s *Saga) followsStep(t, earlier *Step) bool {
 		return true
 	}
 
-	// Other destinations matter only to a pivot, or to a step that depends on an earlier event. For
-	// example, the email about a shipment does not wait for the order's label, but the capture of
-	// its payment does.
+	if t.followsResend(earlier) {
+		return true
+	}
+
+	// Otherwise, other destinations matter only to a pivot, or to a step that depends on an earlier
+	// event. For example, the email about a shipment does not wait for the order's label, but the
+	// capture of its payment does.
 	if !s.followsEarlierEvents(t) {
 		return false
 	}

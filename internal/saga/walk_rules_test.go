@@ -150,7 +150,7 @@ func (w *walk) checkFirstRequest(t *saga.Step) {
 		Attempt: 1, Requests: 1, FirstAttempt: now, FirstSent: now, SentUntil: now.Add(walkLease),
 
 		// These outlast a key.
-		Epoch: t.Epoch, Since: t.Since, SentByOperator: t.SentByOperator, Conflict: t.Conflict, UndoMode: t.UndoMode,
+		Epoch: t.Epoch, Since: t.Since, SentByOperator: t.SentByOperator, Conflict: t.Conflict, UndoMode: t.UndoMode, RedoneAt: t.RedoneAt,
 	}
 	if t.Dir == saga.Undo {
 		want.Seq = w.step(saga.Do).Seq

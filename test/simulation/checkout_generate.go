@@ -172,9 +172,11 @@ func (g *checkoutGenerator) playTurn(ctx context.Context, number int) error {
 	if len(o.Events) == 1 { // let most orders get further
 		meddling /= 3
 	}
-	switch {
+	switch loss := g.lossAndResend(o); {
 	case o.failed:
 		return nil
+	case loss != nil && g.percent(g.meddling):
+		return g.c.play(ctx, loss...)
 	case isStuck && g.percent(60), g.percent(meddling):
 		return g.act(ctx, o)
 	case g.percent(g.meddling):

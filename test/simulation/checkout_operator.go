@@ -44,6 +44,8 @@ func (c *checkout) truthfulDecision(m story.Move) (bulk.Decision, *money.Account
 	account := s.Account
 	isTrue := true
 	switch d.Action {
+	case explain.Retry:
+		isTrue = !c.answersFalsely(m)
 	case explain.Happened:
 		isTrue = result == money.Succeeded
 		d.Response = string(reply.Body)
@@ -154,6 +156,9 @@ func (c *checkout) replay(ctx context.Context, m story.Move) error {
 		return nil
 	}
 	s := c.sales[m.Order]
+	if selection.Action == bulk.Redo {
+		s.RecordRedo(m.At)
+	}
 	s.causes = append(s.causes, "replay "+m.What+" "+m.At)
 	c.run.Reached["replay "+m.What] = true
 	return err

@@ -106,6 +106,8 @@ func (c *checkout) makeMove(ctx context.Context, m story.Move) error {
 		err = c.writeEvents(m)
 	case story.Authenticate, story.Renew, story.Scan:
 		err = c.changeAccount(ctx, m)
+	case story.LoseData:
+		err = c.loseData(m)
 	case story.Act:
 		err = c.act(ctx, m)
 	case story.Replay:

@@ -28,6 +28,7 @@ var rejections = []error{
 	saga.ErrDebt, saga.ErrOtherSuccess, saga.ErrRepeat, saga.ErrExtraCreate, sagastore.ErrStaleSelection, sagastore.ErrForeignResponse,
 	saga.ErrAlreadyCompensated, saga.ErrCompletedManually, saga.ErrNoPendingDecision, saga.ErrNotCreate, sagastore.ErrCancelRejected,
 	saga.ErrReplayOutOfOrder, sagastore.ErrAmbiguousID, sagastore.ErrUnverifiable,
+	saga.ErrRedoWithoutUndo, saga.ErrBeingRedone, saga.ErrCallMoved,
 	saga.ErrEffectUnknown, ErrBlocked, ErrEmptyPlan, ErrState, ErrStale, ErrChanged,
 }
 

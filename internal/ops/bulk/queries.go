@@ -59,6 +59,7 @@ const sagaSteps = "ebb.steps t JOIN ebb.sagas o ON o.id = t.saga_id JOIN ebb.eve
 // a retry after an outage would charge an order twice, or ship one that is unpaid.
 var retriedOnlyByName = []saga.ReasonCode{
 	saga.ReasonUncompared, saga.ReasonExtraCreate, saga.ReasonDependencyGivenUp, saga.ReasonCreateCompensated,
+	saga.ReasonLaterCalls, saga.ReasonWrittenDuringRedo,
 }
 
 // retryQuery also selects a step whose unmatched response is being looked up, which can take hours.

@@ -35,7 +35,8 @@ func (c doubtfulCall) question() string {
 }
 
 // findDoubtfulCalls returns the parked steps in doubt that match a predicate, with each aggregate's earlier events first.
-// A step with an open conflict is left out, because its destination has already given an answer.
+// A step with an open conflict is left out, because its destination has already given an answer. So is a resend that
+// raises another question; see saga.Step.AsksIfStillNeeded.
 func findDoubtfulCalls(ctx context.Context, cfg inspect.StatusConfig, p inspect.Predicate) ([]doubtfulCall, error) {
 	versions, err := cfg.Store.Registry.Versions(ctx)
 	if err != nil {
@@ -43,7 +44,8 @@ func findDoubtfulCalls(ctx context.Context, cfg inspect.StatusConfig, p inspect.
 	}
 	query := `SELECT t.saga_id, t.destination, t.direction, t.epoch, coalesce(t.sent_until, t.updated_at),
 	t.spec_version, statement_timestamp()
-FROM ` + sagaSteps + ` WHERE t.state = 'PARKED' AND t.doubt <> '' AND t.conflict <> 'open'` + p.Steps() + `
+FROM ` + sagaSteps + ` WHERE t.state = 'PARKED' AND t.doubt <> '' AND t.conflict <> 'open'
+	AND (t.reason_code, t.doubt) <> ('` + string(saga.ReasonLaterCalls) + `', 'success')` + p.Steps() + `
 ORDER BY o.aggregate_version, e.created_at, e.id`
 	rows, _ := cfg.Pool.Query(ctx, query, p.Args()) // CollectRows returns the error
 	calls, err := pgx.CollectRows(rows, func(row pgx.CollectableRow) (doubtfulCall, error) {

@@ -181,20 +181,6 @@ func (b *bundle) awaitCompleted(n int) {
 	})
 }
 
-func TestRedo_PlanWarnsAboutCallsWithoutUndo(t *testing.T) {
-	t.Parallel()
-	b := setup(t)
-	b.respond(func(sagastore.Claimed) (saga.Result, []byte) {
-		return saga.Result{Outcome: saga.OutcomeSucceeded, UndoMode: saga.UndoNone}, nil
-	})
-	b.read("billing", 1, 3)
-	b.awaitCompleted(2)
-	b.applyVersion("2", "billing")
-	plan := b.plan(Selection{Action: Redo, Filter: inspect.Filter{Destination: "billing", Since: time.Now().Add(-time.Hour)}})
-	require.Equal(t, []PlannedSteps{{Destination: "billing", Effect: Repeat, Steps: 2}}, plan.Steps)
-	require.Contains(t, plan.Summary, "2 cannot be undone and will take effect twice")
-}
-
 // A restore would lose calls that were made while nothing was streaming to Kafka.
 func TestResend_WaitsForChangeStream(t *testing.T) {
 	t.Parallel()

@@ -105,7 +105,10 @@ func (p *planner) describeItem(r sagastore.Released) PlannedStep {
 		entry.Reason = r.Err.Error()
 	case r.Reclassified != 0:
 		entry.Reason = reclassifiedReason(r.Reclassified)
-	case p.action == Resend && r.State == saga.Parked:
+	case r.Question != "" && p.action.replays():
+		entry.Effect = Manual
+		entry.Reason = "it will need action, because " + r.Question
+	case r.AwaitsConfirmation && !p.resolves():
 		entry.Effect = Manual
 		entry.Reason = reasonUnsafeResend
 	case p.repeatsCreate(r):

@@ -57,14 +57,17 @@ const (
 	// stepOutcomesSQL records the first response and the step outcome of each released item. An empty
 	// lookup and a call interrupted by a worker's death (which has no duration) do not count as
 	// responses, because another call follows. A step being redone stays SUCCEEDED until its undo u
-	// succeeds. A resend has done its part once its step awaits confirmation, with one of the codes $3.
+	// succeeds. A resend has done its part once its step awaits confirmation, with one of the codes $3. So has any
+	// replay once it asks about a later event, with one of the codes $5.
 	// With $4, a rejection is a success: a resolution only lets a call proceed, and a declined card is an ordinary result.
 	// An item has also succeeded once its step is scheduled, because a delay can last for years.
 	stepOutcomesSQL = `UPDATE ebb.operation_items i SET response = x.response, state = x.state, reason = x.reason, blocked = x.blocked
 FROM (
 	SELECT i.number, coalesce(nullif(i.response, ''), c.response, '') AS response,
-		CASE WHEN u.state = 'PARKED' THEN 'FAILED' WHEN u.state = 'SKIPPED' THEN 'SKIPPED' WHEN u.state IS NOT NULL THEN 'RELEASED'
-			WHEN t.state = 'SUCCEEDED' OR t.state = 'PARKED' AND t.reason_code = ANY ($3::text[]) THEN 'SUCCEEDED'
+		CASE WHEN t.reason_code = ANY ($5::text[]) OR u.reason_code = ANY ($5::text[]) THEN 'SUCCEEDED'
+			WHEN u.state = 'PARKED' THEN 'FAILED' WHEN u.state = 'SKIPPED' THEN 'SKIPPED' WHEN u.state IS NOT NULL THEN 'RELEASED'
+			WHEN t.state = 'SUCCEEDED' OR t.state = 'PARKED' AND t.reason_code = ANY ($3::text[]) AND t.doubt IN ('success', 'resend')
+				THEN 'SUCCEEDED'
 			WHEN $4 AND t.state = 'REJECTED' OR d.scheduled THEN 'SUCCEEDED'
 			WHEN t.state IN ('PARKED', 'REJECTED') THEN 'FAILED'
 			WHEN t.state IN ('SKIPPED', 'ABANDONED') OR t.state IS NULL THEN 'SKIPPED' ELSE 'RELEASED' END AS state,
@@ -108,11 +111,14 @@ WHERE operation = $1 AND number = ANY ($2) AND state = 'PENDING'`
 )
 
 func (r *Runner) recordStepOutcomes(ctx context.Context, o operation) error {
-	var expected []saga.ReasonCode
-	if o.action == Resend {
-		expected = saga.UnsafeResendCodes
+	var unsafe, questions []saga.ReasonCode
+	if o.action == Resend || o.action == Retry { // a retry continues a resend that has asked a question
+		unsafe = saga.UnsafeResendCodes
 	}
-	_, err := r.cfg.Pool.Exec(ctx, stepOutcomesSQL, o.id, o.action == Redo, expected, o.action == Resolve)
+	if o.action.replays() {
+		questions = []saga.ReasonCode{saga.ReasonLaterCalls, saga.ReasonWrittenDuringRedo}
+	}
+	_, err := r.cfg.Pool.Exec(ctx, stepOutcomesSQL, o.id, o.action == Redo, unsafe, o.action == Resolve, questions)
 	return err
 }
 

@@ -13,7 +13,7 @@ import (
 type Action string
 
 // Action values. Those before Keep apply to a step, and the rest to a saga. Retry and Skip also apply to the
-// whole saga of an extra create or an uncompared event.
+// whole saga of an extra create or an uncompared event, and Retry to that of an event written during a redo.
 const (
 	Retry           Action = "retry"
 	SendNow         Action = "send-now"
@@ -70,7 +70,7 @@ func AllowedActions(v sagastore.SagaView, labels map[string]wording.Labels, stor
 	if s.PendingDecision != "" {
 		return slices.Concat(keep, undo, stored, parked, others)
 	}
-	return slices.Concat(stored, wholeEventActions(a, s, parked), parked, others, undo)
+	return slices.Concat(stored, wholeEventActions(a, s, parked), sendDespiteRedoActions(s, parked), parked, others, undo)
 }
 
 // isStoppedOnlyByNotices reports whether the saga has parked steps, none of which is a reason to undo it (T6).
@@ -112,6 +112,9 @@ func isProbablyNew(a *saga.Aggregate, s *saga.Saga, t *saga.Step) bool {
 
 // stepActions returns the actions that a step allows, most useful first.
 func stepActions(a *saga.Aggregate, env saga.Env, s *saga.Saga, t *saga.Step, labels wording.Labels) []AvailableAction {
+	if t.AsksIfStillNeeded() && t.Conflict != saga.ConflictOpen {
+		return stillNeededActions(a, s, t, labels)
+	}
 	ref := stepReference(a, s, t.Dest)
 	resolve := func(v suggest.Verdict) suggest.Command {
 		return suggest.Resolve(ref, t.Dest, t.Dir.String(), v)
@@ -132,7 +135,7 @@ func stepActions(a *saga.Aggregate, env saga.Env, s *saga.Saga, t *saga.Step, la
 		err = nil
 	}
 	add(Retry, retryCommand(a, s, t), err)
-	if err == nil && !t.Pending() && !t.Code.LacksBasis() {
+	if err == nil && !t.Pending() && !t.Code.LacksBasis() && t.Code != saga.ReasonWrittenDuringRedo {
 		out[0].Resends = words.noun()
 	}
 	if t.CanSendNow() {

@@ -75,6 +75,12 @@ func (x *explainer) parkedAdvice(t sagastore.StepView) suggest.Fix {
 	if x.saga.MayBeDuplicate(t.Step) && x.allows(t, Retry) {
 		return x.wholeEventAdvice(t)
 	}
+	if t.AsksIfStillNeeded() {
+		return x.stillNeededAdvice(t)
+	}
+	if asksAboutRepeatedCall(t.Step) && x.allows(t, Retry) {
+		return x.writtenDuringRedoAdvice(t)
+	}
 	if slices.ContainsFunc(x.owedCalls, func(owed saga.OwedCall) bool { return owed.Call == t.Step }) {
 		return x.evidence().WithNote("if the " + x.callNoun(t) + " is owed, first make it at the provider yourself; " +
 			"then settle the steps that block it, and record it as manual")
@@ -302,6 +308,8 @@ func (x *explainer) groupAdvice(t sagastore.StepView) suggest.Fix {
 		answers = append(answers, answer.WithNote(cmp.Or(answer.Note, "only for "+suggest.Quote(x.saga.Key().String()))))
 	}
 	switch {
+	case asksAboutRepeatedCall(t.Step):
+		answers = append(answers, repeatedCallGroupAnswers(t.Step, group)...)
 	case t.Pending() && x.allows(t, Rejected):
 		answers = append(answers, suggest.ResolveAll(group, suggest.Rejected).If(t.Dest+" declined all of them"))
 	case x.allows(t, NotHappened):

@@ -150,7 +150,8 @@ func TestAdvice_DoesNotSkipAnErasedRefundThatWaitsForAnotherUndo(t *testing.T) {
 func TestAdvice_OffersCompensationForADeclinedReplay(t *testing.T) {
 	t.Parallel()
 	o := &order{T: t, aggregate: aggregateOf(createSaga(saga.Completed))}
-	require.NoError(t, o.aggregate.Join(testEnv, createID, saga.Planned{Dest: "pay", SpecVersion: 1, Rules: &saga.Rules{MaxAttempts: 3}}))
+	pay := saga.Planned{Dest: "pay", SpecVersion: 1, Rules: &saga.Rules{MaxAttempts: 3}}
+	require.NoError(t, o.aggregate.Join(testEnv, saga.Event{ID: createID}, pay))
 	o.call(saga.Do, saga.Result{Outcome: saga.OutcomeRejected, Status: 402, CodeArg: "declined"})
 
 	v := advised(o.aggregate)[0]

@@ -138,6 +138,8 @@ func (w stepWords) retry() (title, description string) {
 			"Ebb sends it although the call to " + t.CodeArg + " was given up. It stops again if it needs that call's response."
 	case t.Code.IsForConnection():
 		return title, "Restore the earlier address and credential, then retry. Otherwise, Ebb stops again."
+	case t.Code == saga.ReasonWrittenDuringRedo:
+		return "Send the " + w.noun() + " anyway", "First check that the event names no ID from before the redo. Ebb sends the call as it is."
 	case t.Code == saga.ReasonInvalidDelay:
 		return title, "Correct the delay in the destination file, then retry. Ebb then waits until the time in the event."
 	case t.Code == saga.ReasonConditionFalse:

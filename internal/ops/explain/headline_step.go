@@ -127,10 +127,10 @@ const (
 )
 
 // HasUnknownOutcome reports whether a parked step raises the question whether its call was processed. A step
-// with a conflict or an overdue result raises another question first.
+// with a conflict or an overdue result raises another question first, and so does a resend that may not be needed.
 func HasUnknownOutcome(t sagastore.StepView) bool {
 	overdue := t.Pending() && (t.Code == saga.ReasonPendingTimeout || t.Code == saga.ReasonHeld)
-	return IsParked(t) && t.InDoubt() && !t.HasConflict() && !overdue
+	return IsParked(t) && t.InDoubt() && !t.HasConflict() && !overdue && !t.AsksIfStillNeeded()
 }
 
 // stopped describes a parked step. Whatever has stopped a step in doubt, its title says that the call may have
@@ -202,6 +202,10 @@ func (f stepFacts) obstacle(code saga.ReasonCode) wording.Headline {
 		return say(f.title("depends on a given-up call"), name+" runs after "+f.CodeArg+", which an operator gave up on")
 	case saga.ReasonConditionFalse:
 		return say(f.title("may still be owed"), "Ebb sent nothing to "+name+", because its condition is false")
+	case saga.ReasonLaterCalls:
+		return laterCallsHeadline(f.Step)
+	case saga.ReasonWrittenDuringRedo:
+		return writtenDuringRedoHeadline(f.Step)
 	case saga.ReasonMissingResponse:
 		return say(title, name+" needs an earlier response that Ebb does not have")
 	case saga.ReasonNoRequest:

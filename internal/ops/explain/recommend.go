@@ -53,6 +53,8 @@ func Recommend(v sagastore.SagaView, actions []AvailableAction) int {
 		return onStep(Skip)
 	case t.Code.ParksWholeEvent() && onSaga(Skip) >= 0:
 		return recommendForWholeEvent(v, actions)
+	case t.Code == saga.ReasonWrittenDuringRedo && onSaga(Retry) >= 0:
+		return onSaga(Retry)
 	case t.Next.Choice.IsZero(): // it is not its turn yet
 		return -1
 	case t.Lacking && t.EffectRemains && !t.HasConflict():

@@ -165,6 +165,8 @@ JOIN ebb.steps t ON t.saga_id = s.id`
 	SELECT s.id FROM k JOIN ebb.sagas s ON s.aggregate_type = k.t AND s.aggregate_id = k.i AND s.aggregate_version >= k.v
 	WHERE k.v < ` + noHistoryText + `
 	UNION
+	` + redoneSagasSQL + `
+	UNION
 	SELECT s.id FROM recreated r CROSS JOIN LATERAL (
 		SELECT id FROM ebb.sagas WHERE (aggregate_type, aggregate_id) = (r.aggregate_type, r.aggregate_id)
 			AND state = 'COMPLETED' AND kind = 'create' OFFSET 0

@@ -343,7 +343,7 @@ func (u *unitOfWork) retry(ctx context.Context, p Position, e *Event, prior prio
 		}
 	}
 	if e.unmentioned {
-		u.joinPlan(e, plan)
+		return u.joinPlan(ctx, e, plan)
 	}
 	return nil
 }

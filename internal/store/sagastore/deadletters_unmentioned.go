@@ -121,12 +121,18 @@ func (u *unitOfWork) holdOrAdmit(ctx context.Context, e *Event, holds knownHolds
 }
 
 // joinPlan adds the destinations of a plan to an event's saga, which a replay to only one of them may have started.
-func (u *unitOfWork) joinPlan(e *Event, plan []saga.Planned) {
+func (u *unitOfWork) joinPlan(ctx context.Context, e *Event, plan []saga.Planned) error {
 	agg := u.aggs[e.Aggregate].agg
+	outcomesUntil, err := u.outcomesUntil(ctx, agg, e)
+	if err != nil {
+		return err
+	}
+	ev := saga.Event{ID: e.ID, OutcomesUntil: outcomesUntil}
 	for _, d := range plan {
 		formerNames := u.store.catalog.find(d.Dest, d.SpecVersion).FormerNames
 		if !slices.ContainsFunc(formerNames, func(name string) bool { return step(agg, e.ID, name, saga.Do) != nil }) {
-			_ = agg.Join(u.env, e.ID, d) // each error is a reason why the step is not needed
+			_ = agg.Join(u.env, ev, d) // each error is a reason why the step is not needed
 		}
 	}
+	return nil
 }

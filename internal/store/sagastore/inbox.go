@@ -426,6 +426,10 @@ func (u *unitOfWork) applyEvent(ctx context.Context, dest string, rec Record, pl
 			return err
 		}
 		compared.apply(&ev)
+		ev.OutcomesUntil, err = u.outcomesUntil(ctx, agg, e)
+		if err != nil {
+			return err
+		}
 		plan = u.withNotBefore(plan, e)
 		u.saveEvent(e, u.createdAt(e), compared.hash)
 		if u.rows.positions == nil {

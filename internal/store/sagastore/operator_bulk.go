@@ -32,6 +32,10 @@ type Released struct {
 	SelectedStep
 	State   saga.StepState
 	InDoubt bool
+	// AwaitsConfirmation is that of the step.
+	AwaitsConfirmation bool
+	// Question is why the step or the undo of its redo is parked, if saga.ReasonCode.ConcernsRepeatedCall is true.
+	Question string
 	// ExtraCreate reports that the step's event is a saga.ExtraCreate.
 	ExtraCreate bool
 	// Reclassified is the new outcome of the step's stored response, if that replaced a retry.
@@ -119,6 +123,8 @@ func (o *Operator) releaseAll(ctx context.Context, action string, steps []Select
 				t := step(l.agg, p.Saga, p.Dest, p.Dir)
 				result.State = t.State
 				result.InDoubt = t.InDoubt()
+				result.AwaitsConfirmation = t.AwaitsConfirmation()
+				result.Question = questionAt(l.agg.Find(p.Saga), p.Dest)
 				result.ExtraCreate = l.agg.Find(p.Saga).Kind == saga.ExtraCreate
 				result.Undo = u.renderedUndo
 				done.add(action+" "+p.Dest+" "+p.Dir.String(), p.Saga, before, snapshot(l.agg, p.Saga))
@@ -129,6 +135,16 @@ func (o *Operator) releaseAll(ctx context.Context, action string, steps []Select
 		}
 		return beforeCommit(ctx, u.tx, results)
 	})
+}
+
+// questionAt returns Released.Question for a destination of s.
+func questionAt(s *saga.Saga, dest string) string {
+	for _, t := range s.Steps {
+		if t.Dest == dest && t.Code.ConcernsRepeatedCall() {
+			return t.Reason
+		}
+	}
+	return ""
 }
 
 // PreviewCancel is a dry run of canceling the aggregates of create sagas, in order. It returns the

@@ -23,6 +23,11 @@ func (o *Operator) JoinAll(ctx context.Context, steps []SelectedStep, limit int,
 		if f == nil {
 			return fmt.Errorf("%w: %s does not subscribe to %s", ErrUnknownVersion, p.Dest, ev.Type)
 		}
+		var err error
+		ev.OutcomesUntil, err = u.storedOutcomesUntil(ctx, a, ev.ID)
+		if err != nil {
+			return err
+		}
 		return a.Replay(u.env, ev, f, files)
 	})
 }

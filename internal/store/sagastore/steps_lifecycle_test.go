@@ -131,6 +131,7 @@ func TestClaim_ReadsTheAuthorizationThatIsInEffect(t *testing.T) {
 		"the edit is redone": {want: "redone", then: func(b *testBundle) {
 			b.redo(2, "authorize", checkout()...)
 			b.authorize(orderEvent(2, "OrderChanged"), "redone")
+			b.outlastRedos()
 		}},
 		"a later edit is rejected": {want: "edited", then: func(b *testBundle) {
 			b.read("authorize", orderEvent(3, "OrderChanged"))

@@ -120,6 +120,7 @@ func TestClaim_DoesNotReadTheResponseBeforeARedo(t *testing.T) {
 		corrected[0].Hash = "authorize-v2"
 		b.redo(1, "authorize", corrected...)
 		b.recordWithoutResponse()
+		b.outlastRedos()
 		b.read("capture", orderEvent(2, "OrderShipped"))
 
 		_, read := b.claimCapture()

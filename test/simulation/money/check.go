@@ -140,10 +140,11 @@ var withoutEvent = map[string][]Fault{
 }
 
 // admitted returns the faults that a status and the order's outcomes tell their reader about. Completed and Undone tell
-// of none. What an operator has declared as no longer needed is never missing.
+// of none. What an operator has declared as no longer needed is never missing. Nor can Ebb know that a provider has lost
+// a call, so only what a resend adds is a fault.
 func (o *Order) admitted(status string) []Fault {
 	var faults []Fault
-	for _, destination := range o.notNeeded {
+	for _, destination := range slices.Concat(o.notNeeded, o.lost) {
 		faults = append(faults, withoutCall[destination]...)
 	}
 	if status != "partly-undone" && status != "partly-completed" && status != "change-undone" {

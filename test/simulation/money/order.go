@@ -26,6 +26,10 @@ type Order struct {
 	confirmed int
 	// notNeeded lists the destinations whose call an operator has declared as no longer needed.
 	notNeeded []string
+	// lost lists the destinations whose providers have lost the order.
+	lost []string
+	// redoneIDs lists the IDs that the shop had when an operator asked to redo their calls.
+	redoneIDs []string
 	// writtenOff is set once an operator has undone or given up anything after the shipment, except a second
 	// capture of goods that are paid for. Collecting the whole amount manually clears it, unless the shipment
 	// is being undone.

@@ -68,6 +68,8 @@ type Reply struct {
 	Body   []byte
 	// newPayment is the ID of the payment that the request has created, if any.
 	newPayment string
+	// collection is the first segment of the request's path, if the reply is stored for a key.
+	collection string
 }
 
 func success(resource any) Reply {
@@ -99,7 +101,9 @@ func (a *Account) Process(r Request) Reply {
 		return a.route(r)
 	}
 	if _, seen := a.replies[r.Key]; !seen {
-		a.replies[r.Key] = a.route(r)
+		reply := a.route(r)
+		reply.collection, _, _ = strings.Cut(strings.TrimPrefix(r.Path, "/"), "/")
+		a.replies[r.Key] = reply
 	}
 	return a.replies[r.Key]
 }
@@ -166,7 +170,7 @@ func (p *payment) end(status string) {
 // payment returns the payment with an ID, or nil.
 func (a *Account) payment(id string) *payment {
 	i := slices.IndexFunc(a.payments, func(p payment) bool { return p.ID == id })
-	if i < 0 {
+	if i < 0 || id == "" { // a lost payment has no ID
 		return nil
 	}
 	return &a.payments[i]

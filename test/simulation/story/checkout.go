@@ -33,6 +33,7 @@ const (
 	Authenticate Kind = "authenticate" // the customer finishes 3-D Secure; What may be Reject or Unreported
 	Renew        Kind = "renew"        // the provider's support makes an expiring or closing card work
 	Scan         Kind = "scan"         // the carrier scans the label of a shipped order, which can then not be voided
+	LoseData     Kind = "lose-data"    // the provider behind At forgets an order, after an edit has voided one of its calls
 )
 
 // The operator's moves that only a story with a recipe has. In such a story, Act takes any action that Ebb accepts, and

@@ -1,5 +1,4 @@
-# A redo refunds a return twice, which is a limit that docs/guides/replay.md states for a file with
-# `undo: none`.
+# Ebb refuses to redo a refund, because it has no undo and would be made twice.
 seed: 24
 recipe: checkout
 moves:

@@ -1,5 +1,4 @@
-# A redo captures a parcel's price twice, which is a limit that docs/guides/replay.md states for a
-# file with `undo: none`.
+# Ebb refuses to redo the capture of a parcel, because it has no undo and would be made twice.
 seed: 1
 recipe: partial-shipments
 moves:

@@ -1,5 +1,5 @@
-# A backfill of order.placed buys a second label, which is a documented limit because Ebb cannot
-# know that the order's label.requested buys the same one.
+# Ebb refuses to backfill a label for order.placed, because the order has that call for
+# label.requested.
 seed: 7
 recipe: correct-address
 moves:

@@ -1,5 +1,4 @@
-# An edit written during a redo names the old label and leaves the new one unvoided, which is a limit
-# that docs/guides/replay.md states.
+# An edit that is written during a redo needs action, because it names the old label.
 seed: 4161612043
 recipe: change-order
 moves:
