@@ -37,8 +37,6 @@ var waitExemptions = map[string]string{
 	"internal/ops/inspect/amounts.go:wholeAmountsSQL":       "it asks whether a later call may have moved an amount",
 	"internal/store/sagastore/inbox.go:claimIngested":       "it leaves a ready step to a normal claim if the step reads earlier responses",
 	"internal/store/sagastore/core_load.go:queuedCondition": "it selects the sagas to load, on which Waits then decides",
-
-	"internal/store/sagastore/operator_replay_order.go:checkPredecessors": "it refuses a step that does not exist yet, by the latest files",
 }
 
 // A second statement of the ordering rules would soon explain a wait that the scheduler does not impose.
