@@ -38,6 +38,8 @@ func TestRecipesIgnoreRowsWrittenTwice(t *testing.T) {
 		run, err := s.Play(t.Context(), story.Story{Seed: 1, Recipe: recipe, Moves: moves})
 		require.NoError(t, err)
 		assert.Empty(t, run.Failures, "%s", run)
+		played := slices.DeleteFunc(slices.Clone(run.Story.Moves), func(m story.Move) bool { return m.Kind != story.Repeat })
+		assert.GreaterOrEqual(t, len(played), 10, "both attempts, a cancel, a shipment and a return are each repeated twice: %s", run)
 		assert.False(t, run.Reached["deploy"], "%s", run)
 		assert.False(t, run.Reached["status needs-action"], "%s", run)
 	}
