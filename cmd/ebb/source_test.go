@@ -266,7 +266,7 @@ func (p *projectTest) checkOrdering() {
 	t := p.t
 	execSQL(t, p.service, "ALTER TABLE outbox ADD seq bigint")
 	outbox := "\noutbox: {table: public.outbox, database: \"${file:" + writeTemp(t, p.dsn) + "}\"}\n" +
-		"fields: {key: aggregate_id, type: event_type, payload: event_data"
+		"unique_by: {placed: id}\nfields: {key: aggregate_id, type: event_type, payload: event_data"
 	versioned := dirWith(t, "aggregate: booking"+outbox+", version: seq}")
 	_, stderr := p.requireExit(exitRejected, "apply", "--sources", versioned)
 	require.Contains(t, stderr, "fields.version cannot be added or removed")
