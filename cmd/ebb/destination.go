@@ -17,6 +17,8 @@ type destinationCmd struct {
 	Add    destinationAddCmd    `cmd:"" help:"Write a ready-made destination file and its test cases."`
 	Pause  destinationPauseCmd  `cmd:"" help:"Stop sending calls from all processes, and let in-flight calls finish."`
 	Resume destinationResumeCmd `cmd:"" help:"Resume sending calls to a paused destination."`
+
+	Conditions destinationConditionsCmd `cmd:"" help:"Show the conditions that a deployment has changed, or choose those for its waiting calls."`
 }
 
 // destinationArg selects a registered destination.

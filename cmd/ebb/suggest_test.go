@@ -66,6 +66,8 @@ func suggestions(text string) map[string][]suggest.Command {
 		"AcceptConflict":     resolve(suggest.AcceptConflict),
 		"DismissConflict":    resolve(suggest.DismissConflict),
 		"PauseDestination":   {suggest.PauseDestination("billing")},
+		"ShowConditions":     {suggest.ShowConditions("billing", 2)},
+		"UseConditions":      {suggest.UseConditions("billing", 2, "old"), suggest.UseConditions("billing", 2, "new")},
 		"ResumeDestination":  {suggest.ResumeDestination("billing")},
 		"CompensateHeld":     {suggest.CompensateHeld("billing")},
 		"ShowOperation":      {suggest.ShowOperation(7)},

@@ -15,6 +15,8 @@ type Endpoint interface {
 	// Prepare renders the request for a step's first attempt; see sagastore.ClaimRequest. It runs
 	// with the aggregate locked, so it must not block on external systems.
 	Prepare(ctx context.Context, c sagastore.Claimed, responses map[string]sagastore.Response) sagastore.Prepared
+	// TestConditions is a [sagastore.TestConditionsFunc].
+	TestConditions(v *sagastore.Version, c sagastore.Claimed, responses map[string]sagastore.Response) saga.Verdict
 	// Attempt makes one call, sending at most one request, and returns only after all local work on
 	// it has stopped. It need not set Claimed or Worker in the result.
 	Attempt(ctx context.Context, c sagastore.Claimed) sagastore.AttemptResult

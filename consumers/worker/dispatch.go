@@ -84,6 +84,7 @@ func (c *caller) claimRequest(slots int) sagastore.ClaimRequest {
 	req := sagastore.ClaimRequest{
 		Destination: c.dest.Name, Direction: c.dir, Worker: c.cfg.Worker, Limit: slots, Lease: c.dest.lease(), Prepare: c.prepare,
 		Version: c.dest.Version, LookupLease: c.dest.LookupLease, CatchingUp: c.catchingUp.Load(),
+		TestConditions: c.dest.Endpoint.TestConditions,
 	}
 	if c.dest.Connection != nil {
 		req.Connection = c.dest.Connection()

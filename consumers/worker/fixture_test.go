@@ -229,6 +229,11 @@ func newFakeEndpoint() *fakeEndpoint {
 	return &fakeEndpoint{effects: map[string]int{}, freezeProxy: make(chan struct{})}
 }
 
+// TestConditions implements worker.Endpoint.
+func (*fakeEndpoint) TestConditions(*sagastore.Version, sagastore.Claimed, map[string]sagastore.Response) saga.Verdict {
+	return saga.VerdictCall
+}
+
 // Prepare implements worker.Endpoint.
 func (w *fakeEndpoint) Prepare(_ context.Context, c sagastore.Claimed, _ map[string]sagastore.Response) sagastore.Prepared {
 	return sagastore.Prepared{Content: []byte("charge " + c.Aggregate.ID)}

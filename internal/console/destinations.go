@@ -12,6 +12,7 @@ import (
 	"github.com/ebbline/ebb/internal/console/signin"
 	"github.com/ebbline/ebb/internal/destinations/config"
 	"github.com/ebbline/ebb/internal/ops/bulk"
+	"github.com/ebbline/ebb/internal/ops/conditions"
 	"github.com/ebbline/ebb/internal/ops/health"
 	"github.com/ebbline/ebb/internal/ops/inspect"
 	"github.com/ebbline/ebb/internal/parse/timetext"
@@ -159,6 +160,8 @@ type versionView struct {
 	Since   time.Time `json:"since"`
 	Removed bool      `json:"removed,omitempty"`
 	File    string    `json:"file,omitempty"`
+	// ChangesConditions reports whether the calls that were waiting before this version may need a choice of conditions.
+	ChangesConditions bool `json:"changesConditions,omitempty"`
 }
 
 func (c *Console) destination(r *http.Request) (v fileView, err error) {
@@ -179,7 +182,10 @@ func (c *Console) destination(r *http.Request) (v fileView, err error) {
 	v.checkedAt = status.CheckedAt
 	for _, version := range slices.Backward(versions) {
 		if version.Name == name {
-			v.Versions = append(v.Versions, versionView{version.Version, version.AppliedAt.UTC(), version.Removed, string(version.Source)})
+			v.Versions = append(v.Versions, versionView{
+				Version: version.Version, Since: version.AppliedAt.UTC(), Removed: version.Removed, File: string(version.Source),
+				ChangesConditions: conditions.AreChangedBy(versions, version),
+			})
 		}
 	}
 	return v, nil

@@ -100,7 +100,7 @@ func (b fixture) observe(sagaID string, guesses []string) map[string]string {
 	get := func(path string) { record(path, b.getAs(signin.Operator, path)) } // an admin may confirm a guess of the customer
 	for _, value := range append([]string{"1", "2", "3"}, guesses...) {
 		fill := strings.NewReplacer("{$}", "", "{source}", "booking", "{aggregateId}", value, "{id}", value, "{sagaId}", sagaID,
-			"{name}", "pay", "{action}", "cancel")
+			"{name}", "pay", "{version}", "1", "{action}", "cancel")
 		for _, route := range console.Routes() {
 			if path := fill.Replace(route[1]); route[0] == "GET" && seen[path] == "" {
 				get(path)

@@ -492,6 +492,38 @@ paths:
           description: The number of sagas released and still held
           content: { application/json: { schema: { type: object, required: [destination, released, held] } } }
         default: { $ref: "#/components/responses/Problem" }
+  /api/destinations/{name}/conditions/{version}:
+    get:
+      tags: [destinations]
+      summary: Retrieve the conditions that a deployment has changed
+      description: The deployment is every file that was applied together with this version. The status is 404 if it changed no condition.
+      x-role: viewer
+      parameters: [{ $ref: "#/components/parameters/Name" }, { name: version, in: path, required: true, schema: { type: integer, minimum: 1 } }]
+      responses:
+        "200":
+          description: The deployment
+          content: { application/json: { schema: { $ref: "#/components/schemas/Deployment" } } }
+        default: { $ref: "#/components/responses/Problem" }
+    post:
+      tags: [destinations]
+      summary: Choose the conditions for the calls that were waiting during a deployment
+      description: The choice also covers the calls whose turn comes later. Repeating it does nothing, and the opposite choice is refused.
+      x-role: admin
+      parameters: [{ $ref: "#/components/parameters/Name" }, { name: version, in: path, required: true, schema: { type: integer, minimum: 1 } }]
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema:
+              type: object
+              required: [use, reason]
+              additionalProperties: false
+              properties: { use: { enum: [old, new] }, reason: { $ref: "#/components/schemas/Reason" } }
+      responses:
+        "200":
+          description: The deployment, with its choice
+          content: { application/json: { schema: { $ref: "#/components/schemas/Deployment" } } }
+        default: { $ref: "#/components/responses/Problem" }
   /api/destinations/{name}/{action}:
     post:
       tags: [destinations]
@@ -878,11 +910,35 @@ components:
         onHold: { type: boolean }
         concurrency: { type: integer }
         rate: { type: string }
-        versions: { type: array, items: { type: object, required: [version, since] } }
+        versions: { type: array, items: { type: object, required: [version, since], properties: { changesConditions: { type: boolean } } } }
     Bytes:
       type: [object, "null"]
       required: [base64]
       properties: { base64: { type: string }, utf8: { type: string } }
+    Deployment:
+      type: object
+      required: [destination, version, appliedAt, changes]
+      properties:
+        destination: { type: string }
+        version: { type: integer }
+        appliedAt: { type: string, format: date-time }
+        changes:
+          type: array
+          items:
+            type: object
+            required: [destination, version, unsent, parked]
+            properties:
+              destination: { type: string }
+              version: { type: integer }
+              old: { type: array, items: { type: string }, description: The conditions before. Absent if the destination was added. }
+              new: { type: array, items: { type: string }, description: The conditions afterward. Absent if the destination was removed. }
+              unsent: { type: integer, description: The calls from before the deployment that are still waiting }
+              parked: { type: integer, description: Those of them that need action until the choice is made }
+        choice:
+          type: object
+          description: Absent until an operator has chosen
+          required: [conditions, who, at]
+          properties: { conditions: { enum: [old, new] }, who: { type: string }, at: { type: string, format: date-time } }
     DeadLetter:
       type: object
       required: [id, topic, partition, offset, code, reason, key, valueBytes, createdAt]

@@ -69,6 +69,9 @@ var routeTable = []route{
 	{"GET", "/destinations/{name}/compensate", signin.Operator, staticPage("plan", (*Console).holdPage)},
 	{"GET", "/api/destinations/{name}/compensate", signin.Operator, query((*Console).planHold)},
 	{"POST", "/api/destinations/{name}/compensate", signin.Admin, actionHandler((*Console).releaseHold)},
+	{"GET", "/destinations/{name}/conditions/{version}", signin.Viewer, staticPage("conditions", (*Console).conditionsPage)},
+	{"GET", "/api/destinations/{name}/conditions/{version}", signin.Viewer, query((*Console).deployment)},
+	{"POST", "/api/destinations/{name}/conditions/{version}", signin.Admin, actionHandler((*Console).chooseConditions)},
 
 	{"GET", "/sources", signin.Viewer, livePage("sources", (*Console).sourcesPage)},
 

@@ -49,15 +49,16 @@ var parameters = map[string]string{
 	"POST /api/actions": "reason=r&plan=&action=manual&sagaId={sagaId}&destination=inventory&" +
 		"direction=do&reference=w&response={}&status=",
 	"POST /api/aggregates/{source}/{aggregateId}/cancel": "reason=r&plan=",
-	"POST /api/results":                        "destination=inventory&direction=do&key={sagaId}&id=&payload=p",
-	"GET /api/sheet":                           "destination=inventory&direction=do&since=1h",
-	"POST /api/plan/sheet":                     "sheet=a&responseStatus=&withoutResponse=",
-	"POST /api/operations":                     "reason=r&plan=",
-	"POST /api/operations/{id}/{action}":       "reason=r",
-	"POST /api/deadletters/retry":              "reason=r&plan=",
-	"POST /api/deadletters/dismiss":            "reason=r&plan=",
-	"POST /api/destinations/{name}/compensate": "reason=r&plan=",
-	"POST /api/destinations/{name}/{action}":   "reason=r&for=&for[=&for]=",
+	"POST /api/results":                                  "destination=inventory&direction=do&key={sagaId}&id=&payload=p",
+	"GET /api/sheet":                                     "destination=inventory&direction=do&since=1h",
+	"POST /api/plan/sheet":                               "sheet=a&responseStatus=&withoutResponse=",
+	"POST /api/operations":                               "reason=r&plan=",
+	"POST /api/operations/{id}/{action}":                 "reason=r",
+	"POST /api/deadletters/retry":                        "reason=r&plan=",
+	"POST /api/deadletters/dismiss":                      "reason=r&plan=",
+	"POST /api/destinations/{name}/compensate":           "reason=r&plan=",
+	"POST /api/destinations/{name}/conditions/{version}": "reason=r&use=old",
+	"POST /api/destinations/{name}/{action}":             "reason=r&for=&for[=&for]=",
 }
 
 // jsonOf encodes values without replacing invalid UTF-8. The value of the field raw is not quoted.
@@ -86,7 +87,7 @@ func (p *prober) park() {
 
 func (p *prober) send(method, pattern, kind, body string, reject bool) {
 	fill := strings.NewReplacer("{$}", "", "{id}", "1", "{source}", "booking", "{aggregateId}", "1",
-		"{name}", "inventory", "{action}", "pause", "{sagaId}", p.saga, "%7BsagaId%7D", p.saga)
+		"{name}", "inventory", "{version}", "1", "{action}", "pause", "{sagaId}", p.saga, "%7BsagaId%7D", p.saga)
 	by := signin.WithUser(p.Context(), signin.User{Name: "kim", Role: signin.Admin})
 	r := httptest.NewRequestWithContext(by, method, fill.Replace(pattern), strings.NewReader(fill.Replace(body)))
 	r.Header.Set("Content-Type", kind)

@@ -380,6 +380,17 @@ func TestRecovery_KeepsSessionsRevoked(t *testing.T) {
 	require.Equal(t, []string{"s1"}, b.query("SELECT id FROM ebb.revoked_sessions"))
 }
 
+func TestRecovery_KeepsTheChoiceOfConditions(t *testing.T) {
+	t.Parallel()
+	b := setup(t)
+	b.run("billing")
+	backup := b.snapshot()
+	require.NoError(t, b.store.Operator.ChooseConditions(t.Context(), "billing", 1, saga.OldConditions, by))
+	requireLosses(t, b.recover(b.restore(backup, b.snapshot())))
+	require.Equal(t, []string{"old"},
+		b.query("SELECT conditions FROM ebb.condition_choices JOIN ebb.destinations USING (applied_at) WHERE name = 'billing'"))
+}
+
 func TestRecovery_KeepsDeadLettersClosed(t *testing.T) {
 	t.Parallel()
 	b := setup(t)

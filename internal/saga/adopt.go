@@ -8,7 +8,8 @@ import (
 // destination, and reports whether it did so. It rejects a version that would create a dependency
 // cycle, which is possible because steps may be pinned to versions from different times. Afterward
 // the step behaves as if it had been planned with the new version, and Claim rechecks whether it
-// may be sent. Only its time stays, so a step that was planned without a delay gets none.
+// may be sent. Only its time stays, so a step that was planned without a delay gets none. Unless an
+// operator has chosen the version for this step, use [Aggregate.Upgrade].
 func (a *Aggregate) Adopt(env Env, id ID, dest string, version int, rules *Rules) bool {
 	s, t := a.findStep(id, dest, Do)
 	if t == nil || s.reaches(rules.After, dest, len(s.Steps)) {
@@ -28,6 +29,7 @@ func (a *Aggregate) Adopt(env Env, id ID, dest string, version int, rules *Rules
 	}
 	t.SpecVersion = version
 	t.Rules = rules
+	t.ConditionVersion = 0
 	return true
 }
 

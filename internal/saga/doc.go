@@ -59,7 +59,7 @@
 //   - The capture depends on the authorization, so it too waits for the first call to the carrier.
 //     If that call were rejected, the authorization would be voided.
 //
-// # Ten special cases
+// # Eleven special cases
 //
 // The ordinary order meets none of these cases. Skip the files and fields of one until you need it.
 // Each case's first file begins with its rules.
@@ -73,6 +73,9 @@
 //
 //	Delays           Rules.Delay: the step sleeps until    Step.NotBefore               delay.go
 //	                 its time.                             Step.Asleep
+//
+//	Changed          A deployment changes whether a        Step.ConditionVersion        conditions.go
+//	conditions       waiting call is made.
 //
 //	Pending results  OutcomePending: the result comes      Step.Abort                   pending.go
 //	                 later, by a poll or a callback.       Saga.TimedOut                deliver.go
@@ -142,6 +145,8 @@
 //   - A cancel wins over a resend or a redo, and undoes whichever success is in effect.
 //   - A resend or a redo asks first if a later event has made a required call. An event that is
 //     written during a redo parks, unless it is already parked as a possible repeat.
+//   - A changed condition is tested only when the call's turn comes, and again when it wakes. It
+//     never stops a call that is known to have been attempted and is still in doubt.
 //   - A conflict changes no result by itself. A retry is refused until an operator has dealt with
 //     it.
 //   - Lost history puts every open call in doubt, unless a delay proves that it cannot have been

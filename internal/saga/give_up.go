@@ -238,19 +238,25 @@ func (a *Aggregate) awaitGivenUpResponse(s *Saga, t *Step) {
 	}
 }
 
-// handleFalseCondition skips a do step that has nothing to send. In two cases it parks the step
-// instead, because the order would lose a call without anyone deciding so:
-//
-//   - An operator has retried it after a rejection or an undone create, so it may be a debt.
-//   - A redo has undone it. For example, a charge is refunded after its file was switched off.
+// handleFalseCondition skips a do step that has nothing to send. It parks a call that may be owed
+// instead, because the order would lose that call without anyone deciding so.
 func (s *Saga) handleFalseCondition(t *Step, reason string) {
-	mayBeDebt := t.SentByOperator && s.State == Running && (t.Since > 0 || s.OutlivesCreate)
-	wasUndoneForRedo := s.State == Completed && s.Step(t.Dest, Undo) != nil
-	if (mayBeDebt || wasUndoneForRedo) && s.SkipGivesUp(t) {
+	if s.mayBeOwed(t) {
 		t.park(ReasonConditionFalse, "the call may still be owed, but was not sent: "+reason)
 		return
 	}
 	t.skipByCondition(reason)
+}
+
+// mayBeOwed reports whether the saga may need step t whatever its condition says. There are two
+// cases:
+//
+//   - An operator has retried it after a rejection or an undone create, so it may be a debt.
+//   - A redo has undone it. For example, a charge is refunded after its file was switched off.
+func (s *Saga) mayBeOwed(t *Step) bool {
+	mayBeDebt := t.SentByOperator && s.State == Running && (t.Since > 0 || s.OutlivesCreate)
+	wasUndoneForRedo := s.State == Completed && s.Step(t.Dest, Undo) != nil
+	return (mayBeDebt || wasUndoneForRedo) && s.SkipGivesUp(t)
 }
 
 // skipByCondition finishes a do step whose condition is false. Its code lets an operator find the

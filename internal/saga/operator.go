@@ -59,6 +59,8 @@ func (a *Aggregate) Retry(env Env, id ID, dest string, dir Direction) error {
 		return ErrNoStep
 	case t.State != Parked && !t.Reclassifiable():
 		return ErrNotParked
+	case t.Code == ReasonConditionChanged:
+		return ErrConditionChanged
 	}
 	if err := a.checkResend(s, t); err != nil {
 		return err

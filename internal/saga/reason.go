@@ -47,6 +47,9 @@ const (
 	// ReasonWrittenDuringRedo marks a parked call of an event that may name the ID which a redo has
 	// replaced. CodeArg lists the destinations of the redone calls.
 	ReasonWrittenDuringRedo ReasonCode = "written_during_redo"
+	// ReasonConditionChanged marks a step that is parked because a deployment has changed whether its
+	// call is made. CodeArg holds a [ConditionQuestion].
+	ReasonConditionChanged ReasonCode = "condition_changed"
 	// ReasonUnsafeToResend marks a step that is parked in doubt because its destination is not
 	// idempotent.
 	ReasonUnsafeToResend ReasonCode = "unsafe_to_resend"
@@ -159,7 +162,7 @@ var ReasonCodes = []ReasonCode{
 	ReasonConnectionClosed, ReasonBadResponse, ReasonInterrupted, ReasonRenderFailed, ReasonNoRoute, ReasonHandlerError,
 	ReasonCreateCompensated, ReasonDependencyGivenUp, ReasonConditionFalse, ReasonNoEncryptionKey, ReasonInvalidDelay,
 	ReasonHandlerPanicked, ReasonHandlerTimeout, ReasonAbortFailed, ReasonAddressChanged,
-	ReasonLaterCalls, ReasonWrittenDuringRedo,
+	ReasonLaterCalls, ReasonWrittenDuringRedo, ReasonConditionChanged,
 }
 
 // Failure is what an attempt got instead of a success. It outlasts the step's Code, which says what

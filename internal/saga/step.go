@@ -110,8 +110,8 @@ type Step struct {
 
 	// Changed conditions.
 
-	// ConditionVersion is the destination version whose conditions decide whether the call is made.
-	// Zero means SpecVersion.
+	// ConditionVersion is the destination version that the step was planned with, if it is pinned to
+	// a later one. Its conditions decide whether the call is made, unless an operator chooses others.
 	ConditionVersion int
 
 	// Second creates.

@@ -27,6 +27,7 @@ var frozen = map[string]string{
 	"ebb/migrations/0007_step_fields.sql":        "c52a3c7c916448cd",
 	"ebb/migrations/0008_prior_rows.sql":         "7afbfe4e0d4d9e79",
 	"ebb/migrations/0009_redone_steps.sql":       "a62d5550311fbcb2",
+	"ebb/migrations/0010_condition_choices.sql":  "a1cc8586e4cd7d88",
 	"orders/migrations/0001_orders.sql":          "0c107a1054ea7a05",
 }
 

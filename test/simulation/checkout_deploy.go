@@ -114,11 +114,17 @@ func (c *checkout) dropSlot(ctx context.Context) error {
 
 // applyDir runs `ebb apply` in a project's directory, and lets the services pick up the new versions.
 func (c *checkout) applyDir(ctx context.Context, dir string) ([]apply.Result, error) {
+	return c.applyProject(ctx, dir, false)
+}
+
+// applyProject is like applyDir, and may pass --prune.
+func (c *checkout) applyProject(ctx context.Context, dir string, prune bool) ([]apply.Result, error) {
 	c.tick()
 	results, err := apply.Run(ctx, apply.Config{
 		Config:       provision.Config{Env: c.Env, Store: c.Store},
 		Sources:      apply.Dir{Path: filepath.Join(dir, apply.SourceDir), Optional: true},
 		Destinations: apply.Dir{Path: filepath.Join(dir, apply.DestinationDir)},
+		Prune:        prune,
 	})
 	if err != nil {
 		return nil, err

@@ -50,6 +50,8 @@ type checkoutGenerator struct {
 	c *checkout
 	// These are chances in percent, which each round draws anew. meddling is that of an action on an order that needs none.
 	faultiness, meddling int
+	// currencies holds the values of story.Move.Currency to draw from, if the story has any.
+	currencies []string
 }
 
 // playRound plays a few new orders at the same time. The first round has no deployment, because a known fault of a
@@ -219,6 +221,9 @@ func (g *checkoutGenerator) drawShopMove(s *sale) story.Move {
 	case story.Place:
 		m.What = pick(g.dice, "", "", "", "", story.SecureCard, story.SecureCard, story.DeclinedCard, story.ExpiringCard, story.ClosingCard,
 			story.Unserved)
+		if g.currencies != nil {
+			m.Currency = pick(g.dice, g.currencies...)
+		}
 	case story.Change:
 		m.What = pick(g.dice, "", "", story.OnlyTotal, story.OnlyAddress, story.SecureCard, story.DeclinedCard, story.Unserved)
 	case story.Ship:
@@ -323,6 +328,9 @@ func (g *checkoutGenerator) replay(o *order) []story.Move {
 	}
 	at := story.Call{Order: o.Number, At: pick(g.dice, names...)}
 	m := story.Move{Kind: story.Replay, What: pick(g.dice, "missed", "resend", "redo"), Call: at}
+	if m.What == "missed" && at.At == story.SecondProvider { // the first provider has authorized those orders
+		return nil
+	}
 	if m.What == "redo" {
 		return []story.Move{{Kind: story.Edit, Call: story.Call{At: at.At}}, m}
 	}

@@ -2,6 +2,7 @@ package simulation
 
 import (
 	"cmp"
+	"context"
 	"flag"
 	"fmt"
 	"maps"
@@ -22,6 +23,9 @@ import (
 )
 
 var moneySeeds = flag.Int("money-seeds", 12, "the number of seeds of TestMoney, each of which has 12 orders")
+
+// providerSeeds says that every fourth seed also has a story that changes conditions.
+const providerSeeds = 4
 
 // ending is a way in which an order of a recipe ends wrong: a signature, with the causes that a shrunk story needs.
 type ending struct {
@@ -105,7 +109,11 @@ func TestMoney(t *testing.T) {
 	}
 	t.Logf("starting at seed %d", seed)
 	for s.elapsed < *duration || *duration == 0 && s.seeds < *moneySeeds {
-		s.explore(t, seed)
+		s.explore(t, seed, s.ExploreCheckout)
+		if seed%providerSeeds == 0 {
+			s.explore(t, seed, s.ExploreProviders)
+		}
+		s.seeds++
 		seed++
 	}
 	t.Logf("%d seeds, %d orders in %s", s.seeds, s.orders, s.elapsed.Round(time.Second))
@@ -113,6 +121,7 @@ func TestMoney(t *testing.T) {
 		assert.Subset(t, slices.Collect(maps.Keys(s.reached)), []string{
 			"deploy", "deploy with " + story.Typo, "deploy with " + story.Conflict, "deploy with " + story.Forgotten,
 			"replay resend", "action compensate", "action retry",
+			"providers " + story.ByCurrency, "providers " + story.SecondOff, "choose old", "choose new",
 		})
 		assert.True(t, s.reached["action without response"])
 	}
@@ -145,14 +154,13 @@ func (s *moneySurvey) readKnownEndings(t *testing.T) {
 	}
 }
 
-func (s *moneySurvey) explore(t *testing.T, seed uint64) {
+func (s *moneySurvey) explore(t *testing.T, seed uint64, play func(context.Context, uint64) (Run, error)) {
 	start := time.Now()
-	run, err := s.ExploreCheckout(t.Context(), seed)
+	run, err := play(t.Context(), seed)
 	if err != nil {
 		t.Error(err)
 	}
 	s.elapsed += time.Since(start)
-	s.seeds++
 	s.orders += run.Orders
 	maps.Copy(s.reached, run.Reached)
 	for _, f := range run.Failures {

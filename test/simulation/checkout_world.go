@@ -36,6 +36,9 @@ type checkout struct {
 	sent map[story.Call]sentRequest
 	// deployments holds the causes that all orders share. See Failure.Causes.
 	deployments []string
+	// providers is the What of the latest Providers move, which gave story.FirstProvider the version firstProviderVersion.
+	providers            string
+	firstProviderVersion int
 }
 
 // sale is an order of the shop.
@@ -58,7 +61,8 @@ func (s *Simulator) playCheckout(ctx context.Context, st story.Story) (Run, erro
 	if err != nil {
 		return Run{}, err
 	}
-	err = c.install(ctx, slices.ContainsFunc(st.Moves, func(m story.Move) bool { return m.Kind == story.Deploy }))
+	deploys := func(m story.Move) bool { return m.Kind == story.Deploy || m.Kind == story.Providers }
+	err = c.install(ctx, slices.ContainsFunc(st.Moves, deploys))
 	if err == nil {
 		err = c.play(ctx, st.Moves...)
 	}
@@ -114,6 +118,10 @@ func (c *checkout) makeMove(ctx context.Context, m story.Move) error {
 		err = c.replay(ctx, m)
 	case story.Deploy:
 		err = c.deploy(ctx, m)
+	case story.Providers:
+		err = c.deployProviders(ctx, m.What)
+	case story.Choose:
+		err = c.chooseConditions(ctx, m)
 	case story.Edit:
 		err = c.edit(ctx, m.At)
 	default:
@@ -229,7 +237,7 @@ func (c *checkout) workAndCheck(ctx context.Context) error {
 	if err := c.work(ctx); err != nil {
 		return err
 	}
-	isTopicRead := !slices.ContainsFunc(c.readers, func(r *reader) bool { return r.offset < len(c.topic) })
+	isTopicRead := c.isTopicRead()
 	for _, o := range c.orders {
 		if o.changed {
 			o.changed = false
@@ -248,6 +256,10 @@ func (c *checkout) workAndCheck(ctx context.Context) error {
 	}
 	c.addCauses()
 	return nil
+}
+
+func (c *checkout) isTopicRead() bool {
+	return !slices.ContainsFunc(c.readers, func(r *reader) bool { return r.offset < len(c.topic) })
 }
 
 // observeSale reads an order's status, and gives the shop its outcomes as the query API has them.

@@ -19,10 +19,13 @@
 // the orders. The operator takes any truthful action that Ebb accepts, replays orders, and deploys one recipe over another
 // with package apply. Half of those deployments begin with a file that is broken or missing. A refusal is never a failure.
 //
-// That search does not cover yet:
+// [Simulator.ExploreProviders] divides the checkout's payments between two providers by currency while orders wait, and
+// rolls that back. Its operator chooses the new conditions only if every waiting order has an unsent call at both.
+//
+// Those searches do not cover yet:
 //
 //   - The recipes that are not in story.Recipes, free orders, and stock that sells out.
-//   - Commands that select several orders, answer sheets, --prune, and callbacks that contradict a result.
+//   - Commands that select several orders, answer sheets, other uses of --prune, and callbacks that contradict a result.
 //   - A provider that loses data or forgets a key, so a resend never takes effect.
 //   - Late or lost outcomes. The shop reads them after each move, and only a parcel can leave too late.
 //

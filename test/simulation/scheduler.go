@@ -151,7 +151,7 @@ func (w *world) start(ctx context.Context, j job) (progressed bool, err error) {
 func (w *world) claimAndSend(ctx context.Context, destination string, dir saga.Direction) error {
 	batch, err := w.Store.Steps.Claim(ctx, sagastore.ClaimRequest{
 		Destination: destination, Direction: dir, Worker: workerName, Limit: everything, OldestFirst: true, Lease: lease,
-		Prepare: w.endpoints[destination].Prepare,
+		Prepare: w.endpoints[destination].Prepare, TestConditions: w.endpoints[destination].TestConditions,
 	})
 	if err != nil {
 		return err

@@ -137,27 +137,17 @@ func Do(s *config.Spec, in Input) Rendered {
 
 // route renders the first route whose condition is true.
 func (r *renderer) route(s *config.Spec) (Rendered, error) {
+	matched, err := r.matchRoute(s)
+	if err != nil {
+		return Rendered{}, err
+	}
+	if matched >= 0 {
+		request, err := r.request(s, &s.Routes[matched].Call, matched)
+		return Rendered{Request: request}, err
+	}
 	var reasons []string
-	for i := range s.Routes {
-		route := &s.Routes[i]
-		name := "when"
-		matches := true
-		err := error(nil)
-		if route.When != nil {
-			matches, err = r.Test(route.When)
-		}
-		if matches {
-			request, err := r.request(s, &route.Call, i)
-			return Rendered{Request: request}, err
-		}
-		if !s.Single {
-			name = fmt.Sprintf("routes[%d].when", i)
-		}
-		if err != nil {
-			r.untested = route.When
-			return Rendered{}, within(name, err)
-		}
-		reasons = append(reasons, name+" is false: "+route.When.String())
+	for i, route := range s.Routes {
+		reasons = append(reasons, conditionKey(s, i)+" is false: "+route.When.String())
 	}
 	if s.Single {
 		return Rendered{Outcome: saga.OutcomeSkipped, Reason: reasons[0]}, nil

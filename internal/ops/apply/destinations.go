@@ -103,6 +103,7 @@ func (p *pass) destinationResult(ctx context.Context, e destinations.Entry, regi
 	}
 	r.Version = e.Next.Version
 	r.Warnings = append(r.Warnings, p.changeWarnings(ctx, r)...)
+	r.Warnings = append(r.Warnings, p.conditionWarnings(ctx, e.Next)...)
 	return r
 }
 

@@ -29,6 +29,7 @@ var rejections = []error{
 	saga.ErrAlreadyCompensated, saga.ErrCompletedManually, saga.ErrNoPendingDecision, saga.ErrNotCreate, sagastore.ErrCancelRejected,
 	saga.ErrReplayOutOfOrder, sagastore.ErrAmbiguousID, sagastore.ErrUnverifiable,
 	saga.ErrRedoWithoutUndo, saga.ErrBeingRedone, saga.ErrCallMoved,
+	saga.ErrConditionChanged, sagastore.ErrConditionsChosen,
 	saga.ErrEffectUnknown, ErrBlocked, ErrEmptyPlan, ErrState, ErrStale, ErrChanged,
 }
 

@@ -227,6 +227,7 @@ func TestReplay_MovesWaitingOrdersToAnotherProvider(t *testing.T) {
 	r.Play("1", wording.Waiting, noCalls)
 
 	r.Apply(flowtest.Files{"consumers/old.yaml": "{ destination: old, on: placed, when: false, handler: go }"})
+	require.NoError(t, r.Store.Operator.ChooseConditions(t.Context(), "old", 2, saga.NewConditions, by))
 	require.NoError(t, r.Store.Operator.Resume(t.Context(), "old", by))
 	r.Play("1", wording.Completed, "{ wait: 1s, calls: [new, new-capture] }")
 }

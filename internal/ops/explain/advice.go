@@ -72,6 +72,9 @@ func (x *explainer) conflictAdvice(t sagastore.StepView) suggest.Fix {
 // parkedAdvice returns the advice for a parked step. It offers the step's options together, and leads with a
 // retry only if that cannot be wrong.
 func (x *explainer) parkedAdvice(t sagastore.StepView) suggest.Fix {
+	if q, isAsking := ConditionQuestion(t); isAsking {
+		return x.conditionsAdvice(t, q)
+	}
 	if x.saga.MayBeDuplicate(t.Step) && x.allows(t, Retry) {
 		return x.wholeEventAdvice(t)
 	}
@@ -297,7 +300,8 @@ func (x *explainer) retriesGroup(t sagastore.StepView) bool {
 // An answer that needs evidence about each step, such as its response, applies only to t.
 func (x *explainer) groupAdvice(t sagastore.StepView) suggest.Fix {
 	next := t.Next.Fix
-	if next.Choice.IsZero() {
+	_, isAboutDeployment := ConditionQuestion(t)
+	if next.Choice.IsZero() || isAboutDeployment {
 		return next
 	}
 	group := suggest.Steps{

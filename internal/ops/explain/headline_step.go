@@ -206,6 +206,8 @@ func (f stepFacts) obstacle(code saga.ReasonCode) wording.Headline {
 		return laterCallsHeadline(f.Step)
 	case saga.ReasonWrittenDuringRedo:
 		return writtenDuringRedoHeadline(f.Step)
+	case saga.ReasonConditionChanged:
+		return f.changedConditions()
 	case saga.ReasonMissingResponse:
 		return say(title, name+" needs an earlier response that Ebb does not have")
 	case saga.ReasonNoRequest:

@@ -57,6 +57,8 @@ func Recommend(v sagastore.SagaView, actions []AvailableAction) int {
 		return onSaga(Retry)
 	case t.Next.Choice.IsZero(): // it is not its turn yet
 		return -1
+	case t.Code == saga.ReasonConditionChanged: // the answer is about the deployment
+		return -1
 	case t.Lacking && t.EffectRemains && !t.HasConflict():
 		return onStep(Happened)
 	case t.Code == saga.ReasonMissingResponse, t.Lacking && !t.HasConflict():

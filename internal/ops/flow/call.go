@@ -53,6 +53,7 @@ func (p *player) claimDueStep(ctx context.Context, d *Destination, dir saga.Dire
 	var preparedFor saga.ID
 	batch, err := p.Store.Steps.Claim(ctx, sagastore.ClaimRequest{
 		Destination: d.Name, Direction: dir, Worker: worker, Limit: 1, OldestFirst: true, Lease: d.Timeout,
+		TestConditions: p.endpoints[d.Name].TestConditions,
 		Prepare: func(ctx context.Context, c sagastore.Claimed, responses map[string]sagastore.Response) sagastore.Prepared {
 			if !p.flow.Includes(d.Name) {
 				return sagastore.Prepared{Outcome: saga.OutcomeSkipped, Reason: "the flow leaves this destination out"}

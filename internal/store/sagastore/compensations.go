@@ -159,17 +159,18 @@ WHERE ` + RegularQueueSQL + ` AND t.doubt <> '' AND t.next_attempt_at < statemen
 		WHEN t.direction = 'do' AND d.rules ? 'CompensateOnTimeout' THEN (d.rules->>'PendingTimeout')::bigint + (d.rules->>'MaxElapsed')::bigint
 		ELSE coalesce(d.rules->>'PendingTimeout', d.rules->>'MaxElapsed')::bigint END / 1e9) < statement_timestamp() LIMIT $1)`
 
-// maySweepSQL returns false if no part of a sweep can have work. An idle sweep is then one statement instead of six.
+// maySweepSQL returns false if no part of a sweep can have work. An idle sweep is then one statement instead of seven.
 // If you add a part to Sweep, make sure that one of these conditions covers it.
 const maySweepSQL = `SELECT EXISTS (SELECT FROM ebb.paused_destinations)
 	OR EXISTS (SELECT FROM ebb.compensation_holds WHERE active)
 	OR EXISTS (SELECT FROM ebb.sagas WHERE state = 'FAILING')
-	OR EXISTS (SELECT FROM ebb.steps WHERE state = 'EXPECTED')`
+	OR EXISTS (SELECT FROM ebb.steps WHERE state = 'EXPECTED')
+	OR EXISTS (SELECT FROM ebb.steps WHERE ` + awaitsConditionsSQL + `)`
 
 // Sweep runs the transitions that no message or call triggers. It handles sagas that have been
 // FAILING for failingFor and expired deadlines, resumes destinations whose pause has expired, and
 // ends the compensation holds of destinations that have recovered. It also releases the steps whose
-// records were lost, failingFor after their gap was closed.
+// records were lost, failingFor after their gap was closed, and those whose question about changed conditions has ended.
 //
 // As a result, no saga depends on a message that the stream may delay or lose, and steps time out even
 // if their consumer is stopped or not allowed to claim (G9). Only the undos of a cancel need Kafka to be reachable.
@@ -194,6 +195,9 @@ func (comp *Compensations) Sweep(ctx context.Context, failingFor time.Duration, 
 	}
 	if err := comp.inbox.releaseStranded(ctx, failingFor, limit); err != nil {
 		return got, fmt.Errorf("release steps whose records were lost: %w", err)
+	}
+	if err := comp.operator.retestConditions(ctx); err != nil {
+		return got, fmt.Errorf("release steps whose conditions have changed: %w", err)
 	}
 	failed, err := comp.lateCompensations(ctx, failingFor, limit, true)
 	if err != nil {

@@ -48,6 +48,8 @@ type unitOfWork struct {
 	emitted int64
 	// rendering is the time spent rendering requests while holding the locks.
 	rendering time.Duration
+	// conditionChoices is nil until a claim needs them.
+	conditionChoices ConditionChoices
 	// cancelMarkers holds the cancel markers to store.
 	cancelMarkers map[Key]*Cancel
 	// cancelsToMatch holds the cancels that become dead letters unless their create is stored by the commit.

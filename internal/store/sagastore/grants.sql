@@ -71,6 +71,8 @@ BEGIN
 		(console,  'INSERT (plan, action, selection, rate, who, reason, target) ON ebb.operations'),
 		(console,  'INSERT ON ebb.operation_items'),
 		(console,  'INSERT, DELETE ON ebb.paused_destinations'),
+		(engine,   'SELECT ON ebb.condition_choices'),
+		(console,  'INSERT ON ebb.condition_choices'),
 		(console,  'SELECT, INSERT, DELETE ON ebb.plans, ebb.revoked_sessions'),
 		(console,  'SELECT ON ebb.apply_problems, ebb.audits, ebb.consumer_lag')
 	) AS list (roles, granted) ON rolname = ANY (roles) LOOP

@@ -387,7 +387,7 @@ func (u *unitOfWork) claimIngested(ctx context.Context, req ClaimRequest, record
 		}
 		e := rec.Event
 		t := step(u.aggs[e.Aggregate].agg, e.ID, req.Destination, saga.Do)
-		if t == nil || t.State != saga.Ready || t.Epoch > 0 || len(t.Rules.After) > 0 || u.newerVersion(e.Type, t) != nil {
+		if t == nil || t.State != saga.Ready || t.Epoch > 0 || len(t.Rules.After) > 0 || u.hasChangedFile(t) {
 			continue
 		}
 		if t.Asleep { // the event was redelivered

@@ -54,7 +54,8 @@ func CheckReason(reason string) error {
 }
 
 // pin moves a do step that is known to have had no effect to its destination's latest version. Claim
-// then re-renders the request, so a corrected file applies to all such steps.
+// then re-renders the request, so a corrected file applies to all such steps. Whether its conditions
+// apply too is left to chooseVersion.
 func (u *unitOfWork) pin(a *saga.Aggregate, s *saga.Saga, t *saga.Step) {
 	if t.Dir == saga.Undo || t.InDoubt() {
 		return
@@ -63,17 +64,9 @@ func (u *unitOfWork) pin(a *saga.Aggregate, s *saga.Saga, t *saga.Step) {
 	if t.State == saga.Calling || t.State.Terminal() {
 		return
 	}
-	if v := u.newerVersion(s.EventType, t); v != nil {
-		a.Adopt(u.env, s.ID, t.Dest, v.Version, &v.Rules)
+	if v := u.store.catalog.latest(t.Dest, s.EventType); v != nil && v.Version > t.SpecVersion {
+		a.Upgrade(u.env, s.ID, t.Dest, v.Version, &v.Rules)
 	}
-}
-
-// newerVersion returns the version that the step would adopt, or nil if there is no newer one.
-func (u *unitOfWork) newerVersion(eventType string, t *saga.Step) *Version {
-	if v := u.store.catalog.latest(t.Dest, eventType); v != nil && v.Version > t.SpecVersion {
-		return v
-	}
-	return nil
 }
 
 // operate runs an operator action on a saga's aggregate and records the changes in an audit entry.

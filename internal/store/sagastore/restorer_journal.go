@@ -19,13 +19,14 @@ import (
 // EntryKind is the event type of a journal entry.
 type EntryKind string
 
-// The kinds of journal entries. They are written by migrations/0002_journal.sql.
+// The kinds of journal entries. Most are written by the triggers of migrations/0002_journal.sql.
 const (
 	SourceRegistered      EntryKind = "SourceRegistered"
 	DestinationRegistered EntryKind = "DestinationRegistered"
 	DestinationPaused     EntryKind = "DestinationPaused"
 	DestinationResumed    EntryKind = "DestinationResumed"
 	HoldChanged           EntryKind = "HoldChanged"
+	ConditionsChosen      EntryKind = "ConditionsChosen"
 	DeadLetterClosed      EntryKind = "DeadLetterClosed"
 	OperationChanged      EntryKind = "OperationChanged"
 	ActionRecorded        EntryKind = "ActionRecorded"
@@ -142,6 +143,13 @@ var restorers = map[EntryKind]restorer{
 		`DELETE FROM ebb.compensation_holds WHERE destination = $1::jsonb ->> 'destination'`,
 		`INSERT INTO ebb.compensation_holds SELECT * FROM jsonb_populate_record({{compensation_holds}}, $1)`,
 	}},
+	ConditionsChosen: {
+		apply: []string{
+			`INSERT INTO ebb.condition_choices SELECT * FROM jsonb_populate_record({{condition_choices}}, $1) ON CONFLICT DO NOTHING`,
+		},
+		verify: `SELECT 'an operator has made the opposite choice after the restore' FROM jsonb_populate_record({{condition_choices}}, $1) j
+			JOIN ebb.condition_choices c USING (applied_at) WHERE c.conditions <> j.conditions`,
+	},
 	SessionRevoked: {apply: []string{
 		`INSERT INTO ebb.revoked_sessions SELECT * FROM jsonb_populate_record({{revoked_sessions}}, $1) ON CONFLICT DO NOTHING`,
 	}},

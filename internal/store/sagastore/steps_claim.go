@@ -44,6 +44,9 @@ type ClaimRequest struct {
 	// the steps that it depends on, keyed by destination. It runs with the aggregate locked, so it
 	// must be fast and must not block on other systems.
 	Prepare func(ctx context.Context, c Claimed, responses map[string]Response) Prepared
+	// TestConditions tells whether a deployment has changed the fate of a waiting call. It may be nil only if no version of
+	// the destination has a condition.
+	TestConditions TestConditionsFunc
 }
 
 // Response is a destination's response to a call.
@@ -317,10 +320,12 @@ func (u *unitOfWork) claim(ctx context.Context, req ClaimRequest, c candidate, m
 		out.Unread = append(out.Unread, UndecodedStep{Saga: c.saga, Aggregate: c.key, Dest: t.Dest, Payload: m.body})
 		return
 	}
-	if !u.repeatsLostCondition(s, t) {
-		u.pin(l.agg, s, t)
+	mayClaim := u.chooseVersion(ctx, req, c.key, s, t, m)
+	if !mayClaim {
+		out.Settled++
+		return
 	}
-	// Another goroutine can refresh the catalog at any time, so only a check after pin covers the version that it chose.
+	// Another goroutine can refresh the catalog at any time, so only a check after chooseVersion covers the version that it chose.
 	if u.store.catalog.isOutdated(req) {
 		return
 	}

@@ -89,7 +89,7 @@ func (u *unitOfWork) nextSteps(results []AttemptResult) []nextStep {
 		for _, s := range l.agg.Sagas {
 			was := l.sagas[s.ID].steps
 			for i, t := range s.Steps {
-				if i >= len(was) || was[i].State != saga.Waiting || !u.isFirstAttemptDue(t) || u.newerVersion(s.EventType, t) != nil {
+				if i >= len(was) || was[i].State != saga.Waiting || !u.isFirstAttemptDue(t) || u.hasChangedFile(t) {
 					continue
 				}
 				if l.marks.delayed[t] {

@@ -122,6 +122,7 @@ func (i intent) faults(h holdings) []Fault {
 var withoutCall = map[string][]Fault{
 	"stock":           {StockMissing},
 	"authorize":       {NotAuthorized},
+	"dollars":         {NotAuthorized},
 	"label":           {LabelMissing},
 	"capture":         {Uncharged, OverRefunded, HoldLeft},
 	"refund":          {Unrefunded},
@@ -166,7 +167,7 @@ func (o *Order) admitted(status string) []Fault {
 		if slices.Contains(e.outcome.RemainingEffects, "capture") {
 			faults = append(faults, Overcharged) // if another attempt has been charged too
 		}
-		if slices.Contains(e.outcome.RemainingEffects, "authorize") {
+		if slices.Contains(e.outcome.RemainingEffects, "authorize") || slices.Contains(e.outcome.RemainingEffects, "dollars") {
 			faults = append(faults, HoldLeft) // if it was skipped while it awaited the customer
 		}
 		if e.Type == edited && e.outcome.isPartlyCompleted() && !e.outcome.appliesEdit() {

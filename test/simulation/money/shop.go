@@ -38,7 +38,7 @@ func (o *Order) NextEvent() int {
 
 func (o *Order) decide(m story.Move, recipe string) []*Event {
 	if m.Kind == story.Place {
-		return o.place(m.What, recipe)
+		return o.place(m.What, cmp.Or(m.Currency, "EUR"), recipe)
 	}
 	if len(o.Events) == 0 {
 		return nil
@@ -70,7 +70,7 @@ func (o *Order) newEvent(eventType string, attempt int, payload map[string]any) 
 }
 
 // place follows docs/recipes/another-card.md.
-func (o *Order) place(what, recipe string) []*Event {
+func (o *Order) place(what, currency, recipe string) []*Event {
 	var events []*Event
 	if len(o.Events) > 0 {
 		previous := o.placement()
@@ -85,7 +85,7 @@ func (o *Order) place(what, recipe string) []*Event {
 	country := countryFor(what, "DE")
 	e := o.newEvent(placed, attempt, map[string]any{
 		"customer": fmt.Sprint("c-", o.Number), "cardToken": cmp.Or(what, "valid"), "skus": []string{"kettle", "mug"},
-		"total": orderTotal, "currency": "EUR", "country": country,
+		"total": orderTotal, "currency": currency, "country": country,
 	})
 	e.amount = orderTotal
 	e.country = country

@@ -43,6 +43,26 @@ const (
 	Replay Kind = "replay" // replays an order to a destination in the mode What: "missed", "resend" or "redo"
 )
 
+// The moves that divide the payments of Checkout between two providers.
+const (
+	Providers Kind = "providers" // applies the files for What: ByCurrency, SecondOff or SecondPruned
+	Choose    Kind = "choose"    // chooses the conditions What for version Ref of FirstProvider, or else for its latest change
+)
+
+// The values of Move.What for Providers.
+const (
+	ByCurrency   = "by-currency"   // SecondProvider authorizes Dollars, and FirstProvider the rest
+	SecondOff    = "second-off"    // FirstProvider authorizes everything, and the condition of SecondProvider is false
+	SecondPruned = "second-pruned" // the checkout's own files are applied with --prune
+)
+
+// The destinations that authorize payments, and the currency that divides them.
+const (
+	FirstProvider  = "authorize"
+	SecondProvider = "dollars"
+	Dollars        = "USD"
+)
+
 // The values of Move.Flaw.
 const (
 	Typo      = "typo"      // the file has an unknown key

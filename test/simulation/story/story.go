@@ -73,6 +73,8 @@ type Move struct {
 	// Flaw is what is wrong with one file of a deployment, or "" for nothing. File is its path in the project.
 	Flaw string `yaml:"flaw,omitempty"`
 	File string `yaml:"file,omitempty"`
+	// Currency is that of an order which is placed with a recipe. The default is EUR.
+	Currency string `yaml:"currency,omitempty"`
 	// WithoutResponse makes the operator of a recipe record a call without its response.
 	WithoutResponse bool `yaml:"without_response,omitempty"`
 }

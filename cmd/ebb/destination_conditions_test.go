@@ -1,0 +1,40 @@
+package main
+
+import (
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/ebbline/ebb/internal/saga"
+	"github.com/ebbline/ebb/schemas"
+	"github.com/ebbline/ebb/test/testkit"
+)
+
+func TestDestinationConditions_ShowsAndChoosesOnce(t *testing.T) {
+	testkit.Slow(t)
+	t.Parallel()
+	c := newWhyFixture(t)
+	run := func(want int, args ...string) string {
+		t.Helper()
+		status, stdout, stderr := ebb(t, append([]string{"destination", "conditions", "crm", "--dsn", c.dsn}, args...)...)
+		require.Equal(t, want, status, stderr)
+		return stdout + stderr
+	}
+	require.Contains(t, run(exitFailed), "no condition has changed")
+	c.ingest("crm", schemas.EventOrderCreated, "1", 1)
+	c.exec("DELETE FROM ebb.workers")
+	c.apply("crm", schemas.EventOrderCreated, "when: false", saga.Rules{Conditional: true})
+
+	shown := run(exitOK)
+	require.Contains(t, shown, "crm, version 2\n  old  when: true\n  new  when: false\n  1 earlier call waiting, 0 of them for this choice.")
+	require.Contains(t, shown, "ebb destination conditions crm 2 --use old --reason TEXT")
+
+	run(exitUsage, "--use", "both", "--reason", "test")
+	run(exitUsage, "--reason", "test", "--yes")
+	run(exitUsage, "--use", "new", "--yes")
+	run(exitUsage, "--use", "new", "--reason", "test")
+	run(exitOK, "--use", "new", "--dry-run")
+	require.Contains(t, run(exitOK, "2", "--use", "old", "--reason", "test", "--yes"), "chose the old conditions")
+	require.Contains(t, run(exitRejected, "--use", "new", "--reason", "test", "--yes"), "cannot be changed")
+	require.Contains(t, run(exitOK, "--json"), `"choice":{"conditions":"old"`)
+}

@@ -1,0 +1,82 @@
+package console
+
+import (
+	"errors"
+	"net/http"
+	"strconv"
+
+	"github.com/ebbline/ebb/internal/ops/conditions"
+	"github.com/ebbline/ebb/internal/ops/explain"
+	"github.com/ebbline/ebb/internal/saga"
+	"github.com/ebbline/ebb/internal/store/sagastore"
+)
+
+// conditionsPath returns the path of the page about the conditions of a version's deployment.
+func conditionsPath(destination string, version int) string {
+	return destinationPath(destination) + "/conditions/" + strconv.Itoa(version)
+}
+
+// conditionsView is the data of the page on which an operator chooses the conditions of a deployment.
+type conditionsView struct {
+	conditions.Deployment
+	Path string
+}
+
+// IfOld describes the choice of the old conditions.
+func (conditionsView) IfOld() string { return conditions.Consequence(saga.OldConditions) }
+
+// IfNew describes the choice of the new conditions.
+func (conditionsView) IfNew() string { return conditions.Consequence(saga.NewConditions) }
+
+func (c *Console) conditionsPage(r *http.Request) (conditionsView, error) {
+	d, err := c.deployment(r)
+	return conditionsView{Deployment: d, Path: conditionsPath(d.Destination, d.Version)}, err
+}
+
+// deployment returns the deployment of the version in the path.
+func (c *Console) deployment(r *http.Request) (conditions.Deployment, error) {
+	version, err := strconv.Atoi(r.PathValue("version"))
+	if err != nil {
+		return conditions.Deployment{}, errNotFound
+	}
+	if version < 1 {
+		return conditions.Deployment{}, errNotFound
+	}
+	d, err := conditions.Describe(r.Context(), c.Store, r.PathValue("name"), version)
+	if errors.Is(err, conditions.ErrUnchanged) {
+		return d, &statusError{http.StatusNotFound, err}
+	}
+	return d, err
+}
+
+type conditionsInput struct {
+	reasonInput
+	Use saga.ConditionChoice `json:"use"`
+}
+
+func (c *Console) chooseConditions(r *http.Request, in conditionsInput, by sagastore.Action) (actionResult, error) {
+	if !in.Use.IsValid() {
+		return actionResult{}, &inputError{errors.New(`"use" must be old or new`)}
+	}
+	d, err := c.deployment(r)
+	if err != nil {
+		return actionResult{}, err
+	}
+	if err := c.Store.Operator.ChooseConditions(r.Context(), d.Destination, d.Version, in.Use, by); err != nil {
+		return actionResult{}, err
+	}
+	d, err = c.deployment(r)
+	return actionResult{Result: d, Page: conditionsPath(d.Destination, d.Version)}, err
+}
+
+// ConditionsPath returns the page that answers the aggregate's question about changed conditions, or "" if it has none.
+func (v aggregateView) ConditionsPath() string {
+	if v.Step == nil {
+		return ""
+	}
+	q, isAsking := explain.ConditionQuestion(*v.Step)
+	if !isAsking {
+		return ""
+	}
+	return conditionsPath(q.Dest, q.Version)
+}

@@ -1,0 +1,195 @@
+package sagastore
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"strings"
+	"time"
+
+	"github.com/jackc/pgx/v5"
+
+	"github.com/ebbline/ebb/internal/saga"
+)
+
+// ErrConditionsChosen is returned for a choice that contradicts an earlier one. An order could otherwise get one call under
+// the old conditions, and another under the new ones.
+var ErrConditionsChosen = errors.New("the choice for this deployment has been made, and cannot be changed")
+
+// ConditionChoice is an operator's choice between the old and the new conditions of a deployment.
+type ConditionChoice struct {
+	Conditions saga.ConditionChoice `json:"conditions"`
+	Who        string               `json:"who"`
+	At         time.Time            `json:"at"`
+}
+
+// ConditionChoices holds the choices by their deployments' Version.AppliedAt, in Unix microseconds. A deployment is the
+// versions that were registered together.
+type ConditionChoices map[int64]ConditionChoice
+
+// For returns the choice for the deployment of a version, or the zero value.
+func (choices ConditionChoices) For(v *Version) ConditionChoice {
+	return choices[v.AppliedAt.UnixMicro()]
+}
+
+// ConditionChoices returns all choices.
+func (r *Registry) ConditionChoices(ctx context.Context) (ConditionChoices, error) {
+	return readConditionChoices(ctx, r.pool)
+}
+
+type rowsReader interface {
+	Query(ctx context.Context, sql string, args ...any) (pgx.Rows, error)
+}
+
+func readConditionChoices(ctx context.Context, db rowsReader) (ConditionChoices, error) {
+	choices := ConditionChoices{}
+	var appliedAt time.Time
+	var choice ConditionChoice
+	rows, _ := db.Query(ctx, "SELECT applied_at, conditions, who, chosen_at FROM ebb.condition_choices") // ForEachRow returns the error
+	_, err := pgx.ForEachRow(rows, []any{&appliedAt, &choice.Conditions, &choice.Who, &choice.At}, func() error {
+		choice.At = choice.At.UTC()
+		choices[appliedAt.UnixMicro()] = choice
+		return nil
+	})
+	if err != nil {
+		return nil, fmt.Errorf("read the choices of conditions: %w", err)
+	}
+	return choices, nil
+}
+
+// ChooseConditions decides which conditions apply to the calls that were waiting when a version of a destination was
+// registered. The choice covers every version of that deployment, and the steps that park only later. It releases those
+// that have parked already, and Sweep releases any that it misses. Repeating a choice changes nothing.
+//
+// Errors: ErrUnknownVersion, ErrNoReason, ErrConditionsChosen.
+func (o *Operator) ChooseConditions(ctx context.Context, name string, version int, conditions saga.ConditionChoice, by Action) error {
+	v, err := o.registry.VersionOf(ctx, name, version)
+	if err != nil {
+		return err
+	}
+	err = pgx.BeginFunc(ctx, o.pool, func(tx pgx.Tx) error { return saveConditionChoice(ctx, tx, v.AppliedAt, conditions, by) })
+	if err != nil {
+		return err
+	}
+	if err := o.retestConditions(ctx); err != nil {
+		return fmt.Errorf("the choice is stored, and the compensator will release the steps that wait for it: %w", err)
+	}
+	return nil
+}
+
+// saveConditionChoice stores the choice for the deployment of a time, and records it in the audit log.
+func saveConditionChoice(ctx context.Context, tx pgx.Tx, appliedAt time.Time, conditions saga.ConditionChoice, by Action) error {
+	inserted, err := tx.Exec(ctx, `INSERT INTO ebb.condition_choices (applied_at, conditions, who) VALUES ($1, $2, $3)
+		ON CONFLICT DO NOTHING`, appliedAt, string(conditions), sanitize(by.Who))
+	if err != nil {
+		return fmt.Errorf("choose conditions: %w", err)
+	}
+	var stored ConditionChoice
+	var versions []string
+	err = tx.QueryRow(ctx, `SELECT conditions, who,
+		ARRAY(SELECT name || ' version ' || version FROM ebb.destinations WHERE applied_at = $1 ORDER BY name)
+		FROM ebb.condition_choices WHERE applied_at = $1`, appliedAt).Scan(&stored.Conditions, &stored.Who, &versions)
+	switch {
+	case err != nil:
+		return fmt.Errorf("choose conditions: %w", err)
+	case stored.Conditions != conditions:
+		return fmt.Errorf("%w: %s chose the %s conditions", ErrConditionsChosen, stored.Who, stored.Conditions)
+	case inserted.RowsAffected() == 0:
+		return nil
+	}
+	return RecordAction(ctx, tx, "choose "+string(conditions)+" conditions", strings.Join(versions, ", "), by)
+}
+
+// awaitsConditionsSQL matches the steps that have parked with a saga.ConditionQuestion.
+const awaitsConditionsSQL = `state = 'PARKED' AND reason_code = '` + string(saga.ReasonConditionChanged) + `'`
+
+// retestableSQL selects the steps whose question has an answer, or whose destination has another version since. The words of
+// reason_arg are the fields of saga.ConditionQuestion.
+const retestableSQL = `WITH questions AS MATERIALIZED (
+	SELECT DISTINCT destination, reason_arg, string_to_array(reason_arg, ' ') AS fields FROM ebb.steps WHERE ` + awaitsConditionsSQL + `
+), outdated AS MATERIALIZED (
+	SELECT destination, reason_arg FROM questions q
+	WHERE fields[4] <> (SELECT count(*)::text FROM ebb.destinations WHERE name = q.destination OR q.destination = ANY (former_names))
+		OR EXISTS (SELECT FROM ebb.destinations d JOIN ebb.condition_choices USING (applied_at)
+			WHERE d.name = q.fields[1] AND d.version::text = q.fields[2])
+)
+SELECT saga_id, destination FROM outdated JOIN ebb.steps USING (destination, reason_arg) WHERE ` + awaitsConditionsSQL + ` LIMIT $1`
+
+// retestBatch is how many steps retestConditions releases in one transaction.
+const retestBatch = 256
+
+// retestConditions restarts the steps that retestableSQL selects.
+func (o *Operator) retestConditions(ctx context.Context) error {
+	for {
+		rows, _ := o.pool.Query(ctx, retestableSQL, retestBatch) // CollectRows returns the error
+		steps, err := pgx.CollectRows(rows, func(row pgx.CollectableRow) (SelectedStep, error) {
+			var t SelectedStep
+			err := row.Scan((*[16]byte)(&t.Saga), &t.Dest)
+			return t, err
+		})
+		if err != nil {
+			return err
+		}
+		restarted, err := o.retestSteps(ctx, steps)
+		if err != nil {
+			return err
+		}
+		if restarted == 0 || len(steps) < retestBatch {
+			return nil
+		}
+	}
+}
+
+func (o *Operator) retestSteps(ctx context.Context, steps []SelectedStep) (restarted int, err error) {
+	if len(steps) == 0 {
+		return 0, nil
+	}
+	owners, err := o.views.AggregatesOf(ctx, sagaIDsOf(steps))
+	if err != nil {
+		return 0, err
+	}
+	var needs []loadScope
+	for id, k := range owners {
+		needs = append(needs, scopeForSaga(k, id))
+	}
+	err = o.transactAndNotify(ctx, "operate", needs, func(u *unitOfWork) error {
+		restarted = 0
+		for _, t := range steps {
+			l := u.aggs[owners[t.Saga]]
+			if l == nil || l.err != nil {
+				continue
+			}
+			isRestarted := l.agg.RetestConditions(u.env, t.Saga, t.Dest)
+			if isRestarted {
+				restarted++
+			}
+		}
+		return nil
+	})
+	return restarted, err
+}
+
+// WaitingCalls counts the unsent calls of a destination that were planned before one of its versions.
+type WaitingCalls struct {
+	// Unsent counts those that Ebb has yet to send or skip. Parked counts the ones among them that wait for the choice of
+	// conditions for that version's deployment.
+	Unsent int64 `json:"unsent"`
+	Parked int64 `json:"parked"`
+}
+
+const waitingCallsSQL = `SELECT count(*), count(*) FILTER (WHERE t.reason_code = '` + string(saga.ReasonConditionChanged) + `'
+	AND starts_with(t.reason_arg, $1 || ' ' || $2::int || ' '))
+FROM ebb.sagas s JOIN ebb.steps t ON t.saga_id = s.id
+WHERE (s.state = 'RUNNING' OR s.reopened) AND t.direction = 'do' AND t.state IN ('EXPECTED', 'WAITING', 'READY', 'PARKED')
+	AND t.doubt IN ('', 'history')
+	AND (t.destination = ANY ($3) OR t.destination = $1 AND coalesce(nullif(t.condition_version, 0), t.spec_version) < $2::int)`
+
+// CallsWaitingBefore counts the calls to which the choice of conditions for the deployment of v may apply. It omits the
+// events that Ebb has not read yet.
+func (vs *Views) CallsWaitingBefore(ctx context.Context, v *Version) (WaitingCalls, error) {
+	var calls WaitingCalls
+	if err := vs.pool.QueryRow(ctx, waitingCallsSQL, v.Name, v.Version, v.FormerNames).Scan(&calls.Unsent, &calls.Parked); err != nil {
+		return calls, fmt.Errorf("count the waiting calls of %s: %w", v.Name, err)
+	}
+	return calls, nil
+}
