@@ -197,15 +197,23 @@ func (g *checkoutGenerator) shopMoves(number int) []story.Move {
 		if len(events) == 0 {
 			continue
 		}
-		var moves []story.Move
+		var faults, changes []story.Move
 		for _, e := range events {
 			for _, name := range g.c.destinations() {
-				if slices.Contains(g.c.eventTypes[name], e.Type) && g.percent(g.faultiness) {
-					moves = append(moves, g.fault(story.Call{Order: number, Event: e.Number, At: name, Undo: g.percent(25)}))
+				if !slices.Contains(g.c.eventTypes[name], e.Type) || !g.percent(g.faultiness) {
+					continue
 				}
+				call := story.Call{Order: number, Event: e.Number, At: name, Undo: g.percent(25)}
+				if g.percent(80) {
+					faults = append(faults, g.fault(call))
+					continue
+				}
+				loss, change := g.lossAndChange(call)
+				faults = append(faults, loss)
+				changes = append(changes, change)
 			}
 		}
-		return append(moves, m)
+		return slices.Concat(faults, []story.Move{m}, changes)
 	}
 	return nil
 }

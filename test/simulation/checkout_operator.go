@@ -53,9 +53,11 @@ func (c *checkout) truthfulDecision(m story.Move) (bulk.Decision, *money.Account
 		isTrue = hadNoEffect
 	case explain.Rejected:
 		isTrue = result == money.Refused || hadNoEffect && sent.answer == story.Reject
+	case explain.DismissConflict:
+		isTrue = !slices.Contains(s.doubled, m.Call)
 	case explain.Manual:
 		account, reply = s.CallByHand(m.Event, m.At, m.Undo, sent.Request)
-		isTrue = hadNoEffect && account != nil
+		isTrue = (hadNoEffect || c.isInDoubt(m.Call)) && account != nil // an operator need not check a doubt first
 		d.Reference = "by hand"
 		d.Response = string(reply.Body)
 	}
@@ -67,6 +69,12 @@ func (c *checkout) truthfulDecision(m story.Move) (bulk.Decision, *money.Account
 		d.WithoutResponse = true
 	}
 	return d, account, nil
+}
+
+// isInDoubt reports whether a call has parked because its provider would not recognize a resend.
+func (c *checkout) isInDoubt(call story.Call) bool {
+	code := saga.ReasonCode(c.order(call.Order).Step(call).Code)
+	return slices.Contains(saga.UnsafeResendCodes, code)
 }
 
 // accepts reports whether an Act move is truthful, and Ebb would accept it.
@@ -97,6 +105,10 @@ func (c *checkout) act(ctx context.Context, m story.Move) error {
 		return err
 	}
 	s := c.sales[m.Order]
+	ownResult, _ := s.Account.LookUp(c.sent[m.Call].Key)
+	if d.Action == explain.Manual && (ownResult == money.Succeeded || ownResult == money.Pending) {
+		s.doubled = append(s.doubled, m.Call)
+	}
 	s.Account = account
 	s.RecordAction(m.What, m.Event, m.At)
 	s.causes = append(s.causes, causeOf(m, c.order(m.Order).Event(m.Event)))

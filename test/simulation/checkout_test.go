@@ -120,6 +120,7 @@ func TestMoney(t *testing.T) {
 	if *reach { // any refusal is normal, so a broken driver would otherwise pass by doing nothing
 		assert.Subset(t, slices.Collect(maps.Keys(s.reached)), []string{
 			"deploy", "deploy with " + story.Typo, "deploy with " + story.Conflict, "deploy with " + story.Forgotten,
+			"connect with " + story.NewCredential, "connect with " + story.NewAddress,
 			"replay resend", "action compensate", "action retry",
 			"providers " + story.ByCurrency, "providers " + story.SecondOff, "choose old", "choose new",
 		})

@@ -46,6 +46,8 @@ type sale struct {
 	*money.Order
 	// causes lists the unusual things that have happened to it. See Failure.Causes.
 	causes []string
+	// doubled lists the calls that an operator has made by hand, although Ebb's own request has had an effect.
+	doubled []story.Call
 	// noted is the account as the story's notes last had it.
 	noted string
 }
@@ -75,6 +77,7 @@ func (s *Simulator) newCheckout(ctx context.Context, seed uint64, recipe string)
 	if err != nil {
 		return nil, err
 	}
+	w.connection = firstConnection
 	c := &checkout{world: w, recipe: recipe, eventTypes: map[string][]string{}, sales: map[int]*sale{}, sent: map[story.Call]sentRequest{}}
 	return c, nil
 }
@@ -122,6 +125,8 @@ func (c *checkout) makeMove(ctx context.Context, m story.Move) error {
 		err = c.deployProviders(ctx, m.What)
 	case story.Choose:
 		err = c.chooseConditions(ctx, m)
+	case story.Connect:
+		err = c.changeConnection(m.What)
 	case story.Edit:
 		err = c.edit(ctx, m.At)
 	default:
@@ -213,6 +218,8 @@ func (c *checkout) respond(kind string, sent httpcall.Attempt) config.SampleResp
 	answer := c.takeAnswer(call, purpose)
 	if purpose == "request" {
 		request.Key = sent.Key
+		request.KeyScope = keyScope(sent.Connection)
+		request.Time = c.now
 		c.sent[call] = sentRequest{request, answer}
 	}
 	if response, fails := failures[answer]; fails {

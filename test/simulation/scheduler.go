@@ -29,6 +29,8 @@ type workers struct {
 	inFlight []*attempt
 	// current is the attempt that an endpoint is making.
 	current *attempt
+	// connection is that of all claims. Only a checkout has one.
+	connection saga.Connection
 	// mishaps holds the Delay and Crash moves for each call's next attempts.
 	mishaps map[story.Call][]story.Kind
 	paused  map[string]bool
@@ -151,7 +153,8 @@ func (w *world) start(ctx context.Context, j job) (progressed bool, err error) {
 func (w *world) claimAndSend(ctx context.Context, destination string, dir saga.Direction) error {
 	batch, err := w.Store.Steps.Claim(ctx, sagastore.ClaimRequest{
 		Destination: destination, Direction: dir, Worker: workerName, Limit: everything, OldestFirst: true, Lease: lease,
-		Prepare: w.endpoints[destination].Prepare, TestConditions: w.endpoints[destination].TestConditions,
+		Connection: w.connection,
+		Prepare:    w.endpoints[destination].Prepare, TestConditions: w.endpoints[destination].TestConditions,
 	})
 	if err != nil {
 		return err

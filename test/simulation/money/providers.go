@@ -7,12 +7,16 @@ import (
 	"net/http"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/ebbline/ebb/test/simulation/story"
 )
 
 // unservedCountry is the country for which the carrier sells no labels.
 const unservedCountry = "AQ"
+
+// KeyLifetime is how long the providers remember an idempotency key.
+const KeyLifetime = 24 * time.Hour
 
 // Account is what the providers hold for one order. They answer like those of examples/checkout/fakeapi, and also have
 // the requests that the recipes add.
@@ -50,8 +54,11 @@ type reservation struct {
 type Request struct {
 	Method, Path string
 	// Key is the idempotency key. It is empty for a request that an operator makes by hand.
-	Key  string
-	Body []byte
+	Key string
+	// KeyScope stands for the request's address and credential. The providers keep the keys of each apart.
+	KeyScope string
+	Time     time.Time
+	Body     []byte
 }
 
 // requestBody has the fields of all requests.
@@ -70,6 +77,9 @@ type Reply struct {
 	newPayment string
 	// collection is the first segment of the request's path, if the reply is stored for a key.
 	collection string
+	// keyScope and keyExpires say to which requests a stored reply is repeated.
+	keyScope   string
+	keyExpires time.Time
 }
 
 func success(resource any) Reply {
@@ -95,13 +105,17 @@ func (a *Account) Clone() *Account {
 	return &clone
 }
 
-// Process applies a request, unless its key has been seen. It then returns the first reply.
+// Process applies a request, unless the provider remembers its key. It then returns the first reply.
 func (a *Account) Process(r Request) Reply {
 	if r.Method == http.MethodGet || r.Key == "" {
 		return a.route(r)
 	}
-	if _, seen := a.replies[r.Key]; !seen {
+	first, seen := a.replies[r.Key]
+	isRemembered := seen && first.keyScope == r.KeyScope && r.Time.Before(first.keyExpires)
+	if !isRemembered {
 		reply := a.route(r)
+		reply.keyScope = r.KeyScope
+		reply.keyExpires = r.Time.Add(KeyLifetime)
 		reply.collection, _, _ = strings.Cut(strings.TrimPrefix(r.Path, "/"), "/")
 		a.replies[r.Key] = reply
 	}

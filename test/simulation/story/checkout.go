@@ -39,8 +39,9 @@ const (
 // The operator's moves that only a story with a recipe has. In such a story, Act takes any action that Ebb accepts, and
 // Edit adds a comment to a file.
 const (
-	Deploy Kind = "deploy" // applies the files of the recipe What without --prune; one of them may have a Flaw
-	Replay Kind = "replay" // replays an order to a destination in the mode What: "missed", "resend" or "redo"
+	Deploy  Kind = "deploy"  // applies the files of the recipe What without --prune; one of them may have a Flaw
+	Connect Kind = "connect" // switches all destinations to the connection What
+	Replay  Kind = "replay"  // replays an order to a destination in the mode What: "missed", "resend" or "redo"
 )
 
 // The moves that divide the payments of Checkout between two providers.
@@ -61,6 +62,13 @@ const (
 	FirstProvider  = "authorize"
 	SecondProvider = "dollars"
 	Dollars        = "USD"
+)
+
+// The connections of a Connect move.
+const (
+	NewCredential   = "new-credential"
+	NewAddress      = "new-address" // another region, which has the same records but keys of its own
+	FirstConnection = "first-connection"
 )
 
 // The values of Move.Flaw.

@@ -1,0 +1,12 @@
+# An authorization in doubt is not resent with another credential, even by a retry.
+seed: 1
+recipe: checkout
+moves:
+  - {move: answer, what: lose-response, order: 1, event: 1, at: authorize}
+  - {move: place, order: 1, event: 1}
+  - {move: connect, what: new-credential}
+  - {move: calm}
+  - {move: act, what: retry, order: 1, event: 1, at: authorize}
+  - {move: calm}
+  - {move: act, what: happened, order: 1, event: 1, at: authorize}
+  - {move: calm}
