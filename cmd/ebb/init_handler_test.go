@@ -55,7 +55,7 @@ func TestInitHandler_FlowPassesBesideOtherDestinations(t *testing.T) {
 		"consumers/pay.yaml": `{ destination: pay, on: placed, base_url: "https://pay.example", undo: none,
   result: [succeeded: status == 200], request: { url: "/{{ event.card }}" } }`,
 	}.Write(t, ".")
-	_, _, refusal := ebb(t, "init", ".", "--handler", "payout", "--on", "shiped", "--clone", "../my ebb")
+	_, _, refusal := ebb(t, "init", ".", "--handler", "payout", "--on", "shippd", "--clone", "../my ebb")
 	require.Contains(t, refusal, `did you mean "shipped"?`)
 	require.NoFileExists(t, "consumers/payout.yaml")
 

@@ -24,7 +24,7 @@ func TestCheckUniqueBy_Cancels(t *testing.T) {
 		"two names of one create":        {"[placed, created]", "placed: once, created: once, canceled: once", "", ignored},
 		"no rule for one attempt":        {"placed", "placed: once", "where RULE is once", ""},
 		"no rule for several attempts":   {"placed", "placed: $.try", "where RULE is the path of the attempt's ID", ""},
-		"a rule with another spelling":   {"placed", "placed: once, cancelled: once", `(did you mean "cancelled"? If not, add`, ""},
+		"a rule with another spelling":   {"placed", "placed: once, canceld: once", `(did you mean "canceld"? If not, add`, ""},
 		"no rule for the create, either": {"placed", "canceled: once", "required for the create event placed", ""},
 	} {
 		t.Run(name, func(t *testing.T) {

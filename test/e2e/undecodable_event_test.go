@@ -119,7 +119,8 @@ func TestRetryDeadLetters_ProcessesDeadLettersOnce(t *testing.T) {
 	const topic = "outbox.event.fee"
 	client, _ := s.ebb.Kafka()
 	require.NoError(t, topics.EnsureDefault(t.Context(), client, topic))
-	save(t, s.sourceDir, "fee", "aggregate: fee\nunique_by: {FeeDue: id}\ntopic: "+topic)
+	const source = "aggregate: fee\nunique_by: {FeeDue: id}\ntopic: " + topic
+	save(t, s.sourceDir, "fee", source)
 	s.awaitRows(1, "ebb.destinations WHERE name = 'fees'")
 	schema := s.register("fees", feeDue)
 	var list []*kgo.Record
@@ -144,7 +145,7 @@ func TestRetryDeadLetters_ProcessesDeadLettersOnce(t *testing.T) {
 	require.Equal(t, "4", letters())
 
 	file := filepath.Join(t.TempDir(), "fee.yaml")
-	require.NoError(t, os.WriteFile(file, []byte("aggregate: fee\nunique_by: {FeeDue: id}\ntopic: "+topic+"\nfields: {id: event_id}\n"), 0o600))
+	require.NoError(t, os.WriteFile(file, []byte(source+"\nfields: {id: event_id}\n"), 0o600))
 	s.applySource(file)
 	retry := []string{"dlq", "retry", "--yes", "--reason", "custom header name"}
 	out = s.exits(0, "dlq", "retry", "--dry-run")

@@ -58,10 +58,11 @@ func TestCheck_SelectsFilesByPath(t *testing.T) {
 
 func TestCheck_ReportsEveryProblem(t *testing.T) {
 	t.Parallel()
+	const misspelledKeys = "retension: 90d\noutcomes: {base_url: 'https://example.com', url: /o, timout: 1s}"
 	root := writeProject(t, map[string]string{
 		"sources/a.yaml":              tableSource("booking"),
 		"sources/b.yaml":              tableSource("booking"),
-		"sources/trip.yaml":           sourceWithoutRules("trip") + "retension: 90d\noutcomes: {base_url: 'https://example.com', url: /o, timout: 1s}",
+		"sources/trip.yaml":           sourceWithoutRules("trip") + misspelledKeys,
 		"consumers/mail.yaml":         destination("mail", "booking", "/mail") + "after: rom\n",
 		"consumers/room.yaml":         destination("room", "booking", "/rooms"),
 		"consumers/room.test.yaml":    passingTests + "\nevnt: {}",

@@ -50,8 +50,8 @@ func TestCheck_RequiresRuleForEveryCallButNotices(t *testing.T) {
 		"a notice":           {bookingSource("placed: once"), payout("shipped") + notice, ""},
 		"an optional pivot":  {bookingSource("placed: once"), payout("shipped") + notice + "pivot: true\n", missing},
 		"a typo": {
-			bookingSource("placed: once, shipped: once"), payout("shiped"),
-			"(did you mean \"shipped\"? If not, add `\"shiped\": RULE` under unique_by",
+			bookingSource("placed: once, shipped: once"), payout("shippd"),
+			"(did you mean \"shipped\"? If not, add `\"shippd\": RULE` under unique_by",
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -76,7 +76,7 @@ func TestRun_RefusesDestinationWithoutRule(t *testing.T) {
 	p := newProject(t)
 	p.saveSource("booking", bookingSource("placed: once, shipped: once"))
 	p.saveDestination("room", "booking", "/rooms")
-	save(t, p.cfg.Destinations, "payout", payout("shiped"))
+	save(t, p.cfg.Destinations, "payout", payout("shippd"))
 	require.Subset(t, p.apply(), []string{"destination payout failed", "destination room waiting"})
 	require.Contains(t, p.problems(), `did you mean "shipped"?`)
 }
