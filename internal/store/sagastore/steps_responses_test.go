@@ -56,7 +56,7 @@ var responseLosses = map[string]func(b *testBundle){
 	"restored from a step event": func(b *testBundle) {
 		success := saga.PublishedStep{Saga: eventID(1), Dest: "authorize", Kind: saga.StepSucceeded, Seq: 1, UndoMode: saga.UndoBroken}
 		lost := &Lost{Aggregate: Key{"order", "o-1"}, Steps: []LostStep{{PublishedStep: success}}}
-		_, err := b.Restorer.Restore(b.t.Context(), Loss{}, []*Lost{lost})
+		_, err := b.Restorer.Restore(b.t.Context(), Loss{From: time.Now()}, []*Lost{lost})
 		require.NoError(b.t, err)
 	},
 	"too large for a checkpoint": func(b *testBundle) {
