@@ -64,6 +64,7 @@ func TestInitHandler_FlowPassesBesideOtherDestinations(t *testing.T) {
 	}
 	_, stdout, stderr := ebb(t, "test", "--scratch-postgres", testkit.DB(t))
 	require.Contains(t, stdout, "3 flows passed, 0 failed", stderr)
+	requireFileContains(t, "consumers/shipped.yaml", "on_rejected: park")
 	requireFileContains(t, "handlers/canceled/handler_test.go", `Stubbed: []string{"placed", "shipped"},`)
 }
 

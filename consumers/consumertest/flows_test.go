@@ -83,7 +83,7 @@ func TestRunFlows_ComparesWithTheRealHandler(t *testing.T) {
 func TestRunFlows_ReplacesAPlaceholderInALaterEvent(t *testing.T) {
 	dir := shop(t, "", flowtest.Files{
 		"consumers/receipt.yaml": `{ destination: receipt, on: noted, base_url: "https://mail.example", idempotent: true, undo: none,
-  result: [succeeded: status == 200], request: { url: "/receipts/{{ event.charge }}" } }`,
+  on_rejected: compensate, result: [succeeded: status == 200], request: { url: "/receipts/{{ event.charge }}" } }`,
 		"flows/a.yaml": placed("visa", charged("any-charge")) + `- event: noted
   payload: { charge: any-charge }
   calls: [{ destination: receipt, request: { url: /receipts/ch_1 }, response: { status: 200 } }]`,

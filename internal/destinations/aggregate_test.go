@@ -110,7 +110,7 @@ func TestCheckRelations_NamesMisspelledCreate(t *testing.T) {
 	set := []*config.Spec{parse("stock", "on: Placed"), parse("billing", "on: Placd\nafter: stock")}
 	problems := CheckRelations(set[1], set, known)
 	require.NotEmpty(t, problems)
-	require.Equal(t, `billing.yaml:4:1: unknown event type "Placd" (did you mean "Placed"?)`, problems[0].String())
+	require.Contains(t, problems[0].Suggestion, `did you mean "Placed"?`)
 
 	set = []*config.Spec{parse("stock", "on: Placd"), parse("billing", "on: Placed\nafter: stock")}
 	problems = CheckRelations(set[1], set, known)

@@ -66,9 +66,8 @@ type delayChecker struct {
 // wait, or is presumably meant to.
 func (c delayChecker) describeWait(other *config.Spec, eventType string) (message, suggestion string) {
 	isDependent := slices.Contains(c.dependents, other)
-	isFollowUp := (&lifecycleChecker{spec: other, source: c.source, siblings: c.siblings}).whyFollowUp() != ""
 	required := c.requiredFiles()
-	waitsImplicitly := !isDependent && len(required) > 0 && (other.Rules.Pivot || isFollowUp)
+	waitsImplicitly := !isDependent && len(required) > 0 && (other.Rules.Pivot || c.dependsOnEarlierEvent(other, eventType))
 	isLong := c.spec.Rules.Delay.Path != "" || c.spec.Rules.Delay.Duration > maxGracePeriod
 	followsCancel := slices.ContainsFunc(c.spec.EventTypes, c.isCancel) // the order was placed again under its ID
 	isUnprotected := other.Rules.Pivot && !other.Rules.PivotEvent && !followsCancel
@@ -88,6 +87,14 @@ func (c delayChecker) describeWait(other *config.Spec, eventType string) (messag
 		return waits, ignore
 	}
 	return waits, ignore + "; if the call should wait, " + declare
+}
+
+// dependsOnEarlierEvent reports whether s runs after a destination that does not receive the event type.
+func (c delayChecker) dependsOnEarlierEvent(s *config.Spec, eventType string) bool {
+	return slices.ContainsFunc(s.Rules.After, func(name string) bool {
+		earlier := specNamed(c.siblings, name)
+		return earlier != nil && !slices.Contains(earlier.EventTypes, eventType)
+	})
 }
 
 // requiredFiles returns the files of the delayed calls that every later pivot and follow-up waits for.

@@ -1,6 +1,7 @@
 package destinations
 
 import (
+	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -9,7 +10,15 @@ import (
 	"github.com/ebbline/ebb/internal/sources"
 )
 
+// fileOn returns a file with the keys in extra. It states the default of on_rejected, unless extra has that key.
 func fileOn(name, source, eventTypes, extra string) yamlfile.File {
+	if !strings.Contains(extra, "on_rejected") {
+		extra += "\non_rejected: compensate"
+	}
+	return bareFileOn(name, source, eventTypes, extra)
+}
+
+func bareFileOn(name, source, eventTypes, extra string) yamlfile.File {
 	return edited(destinationFile(name, "/"+name, extra), "aggregate: order\non: OrderCreated", "aggregate: "+source+"\non: "+eventTypes)
 }
 

@@ -19,7 +19,7 @@
 // It then checks a source's destinations together. It refuses a file that
 //
 //   - fails [config.CheckSet] or [CheckRelations], for example because it depends on an unknown destination,
-//     or receives an event type that has no rule for repeats,
+//     receives an event type that has no rule for repeats, or could drop a required call unnoticed,
 //   - appears to repeat the call of an active destination, or to rename one without saying so, or
 //   - would leave a create event without a destination.
 //

@@ -19,8 +19,8 @@ func CheckRelations(s *config.Spec, set []*config.Spec, known sources.Set) []yam
 		return nil
 	}
 	source := known.Get(s.Aggregate).Spec
-	if slices.Equal(problems, missingRules(s, ofSource(set, source), source)) {
-		return problems // they suggest the spelling themselves
+	if slices.Contains(missingRules(s, ofSource(set, source), source), problems[0]) {
+		return problems // that one suggests the spelling itself
 	}
 	// A misspelled create looks like a later event, and may be the cause of the other problems.
 	return append(misspelledEventTypes(s, source), problems...)
@@ -29,7 +29,7 @@ func CheckRelations(s *config.Spec, set []*config.Spec, known sources.Set) []yam
 // brokenRelations is [CheckRelations] without the misspelled event types, which [Warnings] also lists.
 func brokenRelations(s *config.Spec, set []*config.Spec, known sources.Set) []yamlfile.Problem {
 	if problems := checkDependencies(s, set, known); len(problems) > 0 {
-		return problems // they may be the only reason why s looks like a follow-up
+		return problems
 	}
 	if !slices.Contains(known.Names(), s.Aggregate) {
 		return nil
@@ -77,9 +77,10 @@ func checkLifecycle(s *config.Spec, set []*config.Spec, source *sources.Spec) []
 	if len(c.problems) > 0 {
 		return c.problems
 	}
-	c.checkFollowUp()
+	c.problems = missingRules(s, c.siblings, source)
+	c.checkDroppedCalls()
 	c.checkParkedSiblings()
-	return append(c.problems, missingRules(s, c.siblings, source)...)
+	return c.problems
 }
 
 // ofSource returns the destinations that receive the events of a source.
@@ -132,35 +133,6 @@ func (c *lifecycleChecker) checkPivotEvent() {
 			c.add("pivot", "pivot: event cannot apply to the cancel event "+eventType,
 				"move it to a destination on the event that is the point of no return, such as the shipment")
 		}
-	}
-}
-
-// whyFollowUp returns what makes the destination a follow-up, or "" if it is not one.
-func (c *lifecycleChecker) whyFollowUp() string {
-	if c.spec.Rules.PivotEvent {
-		return "has pivot: event"
-	}
-	for _, eventType := range c.laterEvents() {
-		for _, name := range c.spec.Rules.After {
-			if specNamed(c.siblings, name) != nil && c.sibling(name, eventType) == nil {
-				return "depends on " + name + " in an earlier event"
-			}
-		}
-	}
-	return ""
-}
-
-// checkFollowUp requires on_rejected, which has no safe default once an aggregate has had effects: a rejected
-// capture is a debt.
-func (c *lifecycleChecker) checkFollowUp() {
-	reason := c.whyFollowUp()
-	if reason == "" {
-		return
-	}
-	if !c.spec.HasKey("on_rejected") {
-		c.add("on", fmt.Sprintf("on_rejected is required, because %s %s", c.spec.Name, reason),
-			"add on_rejected: park if a rejection leaves a debt, as for a capture or refund; "+
-				"compensate undoes only this event, and ignore continues without the call")
 	}
 }
 

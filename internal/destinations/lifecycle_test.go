@@ -29,21 +29,13 @@ func TestPlan_ChecksLifecycle(t *testing.T) {
 		want  string
 	}{
 		"complete follow-up":           {[]files{capture}, ""},
-		"default stated":               {[]files{on("capture", "Shipped", "on_rejected: compensate\nafter: pay")}, ""},
 		"independent change":           {[]files{on("mail", "Returned", "")}, ""},
-		"pivot that is no follow-up":   {[]files{on("mail", "Returned", "pivot: true")}, ""},
 		"dependency in the same event": {[]files{on("mail", "Returned", ""), on("text", "Returned", "after: mail")}, ""},
 
-		"after without on_rejected": {
-			[]files{on("capture", "Shipped", "after: pay")}, "on_rejected is required, because capture depends on pay",
-		},
-		"from without on_rejected":        {[]files{on("capture", "Shipped", "when: has(from.pay.id)")}, "on_rejected is required"},
-		"follow-up in one of its events":  {[]files{on("mail", "[Placed, Shipped]", "after: pay")}, "on_rejected is required"},
-		"pivot event without on_rejected": {[]files{on("capture", "Shipped", "pivot: event")}, "because capture has pivot: event"},
-		"no unique_by":                    {[]files{on("refund", "Refunded", parks+"after: pay")}, "needs unique_by for Refunded"},
-		"pivot event without unique_by":   {[]files{on("capture", "Packed", parks+"pivot: event")}, "needs unique_by for Packed"},
-		"pivot event on the create":       {[]files{on("capture", "[Placed, Shipped]", parks+"pivot: event")}, "the create event Placed"},
-		"pivot event on the cancel":       {[]files{on("capture", "Canceled", parks+"pivot: event")}, "the cancel event Canceled"},
+		"no unique_by":                  {[]files{on("refund", "Refunded", parks+"after: pay")}, "needs unique_by for Refunded"},
+		"pivot event without unique_by": {[]files{on("capture", "Packed", parks+"pivot: event")}, "needs unique_by for Packed"},
+		"pivot event on the create":     {[]files{on("capture", "[Placed, Shipped]", parks+"pivot: event")}, "the create event Placed"},
+		"pivot event on the cancel":     {[]files{on("capture", "Canceled", parks+"pivot: event")}, "the cancel event Canceled"},
 
 		"sibling compensates":   {[]files{capture, on("mail", "Shipped", "")}, "park or ignore, or add mail to after in capture.yaml"},
 		"sibling follows":       {[]files{capture, on("mail", "Shipped", "after: capture")}, "(set on_rejected to park or ignore)"},
@@ -98,10 +90,4 @@ func TestPlan_RefusesChangeThatInvalidatesAnotherDestination(t *testing.T) {
 	plan := NewPlan(withCapture)
 	require.Equal(t, "capture waits, mail refused", changes(plan))
 	require.ErrorContains(t, refusals(plan), "a rejection by mail")
-
-	narrowed := cfg
-	narrowed.Files = files{fileOn("pay", "order", "Placed", ""), cfg.Files[1]}
-	plan = NewPlan(narrowed)
-	require.Equal(t, "mail refused, pay waits", changes(plan))
-	require.ErrorContains(t, refusals(plan), "on_rejected is required, because mail depends on pay")
 }

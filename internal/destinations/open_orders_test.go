@@ -110,7 +110,8 @@ func TestNewPlan_RefusesASwitchBetweenHTTPAndGo(t *testing.T) {
 	t.Parallel()
 	http := func(name string) files { return files{fileOn(name, "order", "A", "")} }
 	handler := func(name, extra string) files {
-		return files{{Path: name + ".yaml", Data: []byte("destination: " + name + "\naggregate: order\non: A\nhandler: go\n" + extra)}}
+		text := "destination: " + name + "\naggregate: order\non: A\non_rejected: park\nhandler: go\n" + extra
+		return files{{Path: name + ".yaml", Data: []byte(text)}}
 	}
 	const keep, prune = false, true
 	for name, deployments := range map[string][]deployment{

@@ -196,8 +196,9 @@ func TestNewPlan_KeepsADestinationForEachCreateEvent(t *testing.T) {
 	require.Equal(t, "billing refused, hotel added 1", changes(plan))
 	require.ErrorIs(t, refusals(plan), sagastore.ErrEmptyPlan)
 
-	mail := edited(destinationFile("mail", "/mail"), "OrderCreated", "OrderUpdated")
-	plan = r.apply(PlanConfig{Files: files{edited(billing, "OrderCreated", "OrderUpdated"), mail}, Prune: true})
+	const later = "OrderUpdated\non_rejected: compensate"
+	mail := edited(destinationFile("mail", "/mail"), "OrderCreated", later)
+	plan = r.apply(PlanConfig{Files: files{edited(billing, "OrderCreated", later), mail}, Prune: true})
 	require.Equal(t, "billing refused, hotel removed 2, mail waits", changes(plan))
 	require.ErrorIs(t, refusals(plan), sagastore.ErrEmptyPlan)
 }
@@ -290,7 +291,7 @@ func TestNewPlan_RenameKeepsOneDestinationActive(t *testing.T) {
 			{keep, files{declared, destinationFile("mail", "/mail")}, "mail payments", accepted},
 		},
 		"edited to take over the event": {
-			{keep, files{pay, edited(moved, "OrderCreated", "OrderUpdated")}, "pay payments", accepted},
+			{keep, files{pay, edited(moved, "OrderCreated", "OrderUpdated\non_rejected: park")}, "pay payments", accepted},
 			{keep, files{moved}, "pay payments", refused},
 			{prune, files{moved}, "payments", accepted},
 		},

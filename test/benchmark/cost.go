@@ -108,6 +108,7 @@ func replicas(ctx context.Context, b *bench) error {
 const bystanderFile = `destination: %s
 aggregate: order
 on: OrderStatusUpdated
+on_rejected: compensate
 base_url: "${env:NOTIFICATIONS_URL}"
 request: { url: /unused }
 result: [{ succeeded: status == 200 }]

@@ -40,8 +40,8 @@ type eventCost struct{ cpu, stepRows float64 }
 func measureLifecycle(ctx context.Context, b *bench, orders, returns int, linked bool) (cost eventCost, err error) {
 	cfg := shopConfig{specialists: []specialist{{on: "Created"}, {on: "Shipped"}, {on: "Returned"}}}
 	if linked {
-		cfg.specialists[1].keys = "pivot: true\nwhen: has(from.d0)\non_rejected: park\n"
-		cfg.specialists[2].keys = "when: has(from.d1)\non_rejected: park\n"
+		cfg.specialists[1].keys = "pivot: true\nwhen: has(from.d0)\n"
+		cfg.specialists[2].keys = "when: has(from.d1)\n"
 	}
 	events := orders * (2 + returns)
 	err = b.withShop(ctx, cfg, func(ctx context.Context, s shop) error {

@@ -42,6 +42,7 @@ unique_by: { Created: once, Changed: id, Archived: id, Shipped: once, Returned: 
 	shopDestination = `destination: %[1]s
 aggregate: purchase
 on: %[2]s
+on_rejected: compensate
 base_url: %[3]s
 idempotent: true
 concurrency: 64

@@ -19,6 +19,7 @@ import (
 // allEventsFile is a destination that subscribes to both events of an order.
 const allEventsFile = `destination: notifications
 on: [OrderCreated, OrderStatusUpdated]
+on_rejected: compensate
 base_url: "${env:NOTIFICATIONS_URL}"
 auth: { bearer: "${env:FIELD_TOKEN}" }
 idempotent: true

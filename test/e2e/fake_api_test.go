@@ -53,6 +53,14 @@ func withResult(text string) string {
 	return "result: [ { succeeded: status == 200 || status == 201 }, { rejected: status == 422 } ]\n" + text
 }
 
+// withOnRejected states the default of on_rejected, which an event other than a create requires, unless text has that key.
+func withOnRejected(text string) string {
+	if strings.Contains(text, "on_rejected:") {
+		return text
+	}
+	return "on_rejected: compensate\n" + text
+}
+
 // undoAt returns an undo without a body that succeeds with status 200.
 func undoAt(method, url string) string {
 	return fmt.Sprintf("undo: { method: %s, url: %q, %s }\n", method, url, okResult)
@@ -68,7 +76,7 @@ auth: { bearer: "${env:FIELD_TOKEN}" }
 idempotent: true
 timeout: 20s
 retry: { max_attempts: 4, base: 40ms, max: 200ms, retry_after: { cap: 10m } }
-%s`, name, on, withResult(more))
+%s`, name, on, withOnRejected(withResult(more)))
 }
 
 // maxElapsed sets retry.max_elapsed in a destination file.

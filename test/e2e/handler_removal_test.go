@@ -55,7 +55,8 @@ func TestHandler_RemovedWithCallsWaiting(t *testing.T) {
 	source := strings.Replace(string(ticketProject["sources/ticket.yaml"].Data), "returned: id", "returned: id, moved: id", 1)
 	require.NoError(t, os.WriteFile(sourceFile, []byte(source), 0o600))
 	handlerFile := filepath.Join(o.dir, "consumers/seats.yaml")
-	require.NoError(t, os.WriteFile(handlerFile, []byte("destination: seats\non: [sold, moved]\nhandler: go\n"), 0o600))
+	const widened = "destination: seats\non: [sold, moved]\non_rejected: park\nhandler: go\n"
+	require.NoError(t, os.WriteFile(handlerFile, []byte(widened), 0o600))
 	o.ebb.Run(0, "apply")
 
 	const tickets = 40

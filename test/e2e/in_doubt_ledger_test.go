@@ -57,7 +57,7 @@ retry: { max_attempts: 3, base: 20ms, max: 100ms }
 breaker: { after: 100 }
 request: { url: /charge }
 result: [ { succeeded: response.state == "done" } ]
-` + more
+` + withOnRejected(more)
 }
 
 // startLedger starts Ebb with ledgerFile(more), and completes one charge, by which Ebb verifies

@@ -22,6 +22,7 @@ func startReadyMade(t *testing.T, name string) (*scriptedAPI, *webhookVendor) {
 	file, err := fs.ReadFile(catalog.Files, name+".yaml")
 	require.NoError(t, err)
 	text := strings.Replace(string(file), "on: OrderCreated", "on: Placed", 1) + "retry: { base: 20ms, max: 100ms }\n"
+	text = withOnRejected(text)
 	p := &scriptedAPI{fakeAPI: startFakeAPI(t, func(fakeapi.Request) fakeapi.Response { return respondWith(http.StatusNotFound, `{}`) })}
 	p.stack = p.pipeline(t, map[string]string{name: text}, "STRIPE_URL="+p.url, "STRIPE_KEY=sk_test_key", "ADYEN_URL="+p.url,
 		"ADYEN_API_KEY=adyen_test_key", "EBB_ENCRYPTION_KEY="+base64.StdEncoding.EncodeToString(make([]byte, 32)))

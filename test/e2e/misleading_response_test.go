@@ -28,7 +28,7 @@ const page = "<!DOCTYPE html>\n<html><head><title>Sign in</title></head><body></
 // retry delays.
 func minimalFile(name, on, more string) string {
 	return fmt.Sprintf("destination: %s\non: %s\nbase_url: \"${env:WORLD_URL}\"\nretry: { base: 40ms, max: 200ms }\n%s",
-		name, on, withResult(more))
+		name, on, withOnRejected(withResult(more)))
 }
 
 // chargeAndRefund ends with its result rules, so that a test can append more.

@@ -20,6 +20,7 @@ import (
 // neither in a stored response nor readable in a stored request.
 const labelsFile = `destination: labels
 on: Placed
+on_rejected: compensate
 base_url: "${env:WORLD_URL}"
 idempotent: false
 redact: { body: $.label }
@@ -107,7 +108,7 @@ func TestPastedResponse_CannotUndoAnotherOrder(t *testing.T) {
 
 func TestPastedResponse_CannotFeedALaterStepOfAnotherOrder(t *testing.T) {
 	t.Parallel()
-	const call = "on: Placed\nbase_url: \"${env:WORLD_URL}\"\nidempotent: false\nundo: none\n" + okResult + "\n"
+	const call = "on: Placed\non_rejected: compensate\nbase_url: \"${env:WORLD_URL}\"\nidempotent: false\nundo: none\n" + okResult + "\n"
 	l := startLabelAPI(t, map[string]string{
 		"labels": "destination: labels\nrequest: { url: /labels }\n" + call,
 		"print":  "destination: print\nrequest: { url: \"/prints/{{ from.labels.label }}\" }\n" + call,

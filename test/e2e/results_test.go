@@ -17,6 +17,7 @@ import (
 func payFile(more string) string {
 	return `destination: pay
 on: Placed
+on_rejected: compensate
 after: hold
 base_url: "${env:WORLD_URL}"
 retry: { base: 20ms, max: 100ms }
@@ -27,6 +28,7 @@ request: { url: /payments }
 const (
 	holdFile = `destination: hold
 on: Placed
+on_rejected: compensate
 base_url: "${env:WORLD_URL}"
 idempotent: true
 request: { url: /holds }

@@ -22,6 +22,7 @@ import (
 // pricing is a separate destination for another service's events.
 const pricing = `destination: pricing
 on: Priced
+on_rejected: compensate
 base_url: "${env:FRAUDCHECK_URL}"
 auth: { bearer: "${env:FIELD_TOKEN}" }
 idempotent: true

@@ -75,7 +75,7 @@ func startShopWith(t *testing.T, o shopOptions) (shop, string) {
 		"amount: $.total\ncurrency: {const: EUR}\n", outbox, fields), 0o600))
 	out := s.applySource(file)
 	s.deploy("psp", fmt.Sprintf("destination: psp\naggregate: shop\non: [Placed, Due]\nbase_url: %s\nidempotent: false\nundo: none\n"+
-		"request: { url: \"/{{ event.name }}\" }\n%s\n", s.api.url, okResult))
+		"on_rejected: compensate\nrequest: { url: \"/{{ event.name }}\" }\n%s\n", s.api.url, okResult))
 	return s, out
 }
 

@@ -22,6 +22,7 @@ import (
 // order.
 const fees = `destination: fees
 on: FeeDue
+on_rejected: compensate
 base_url: "${env:FRAUDCHECK_URL}"
 idempotent: true
 timeout: 5s

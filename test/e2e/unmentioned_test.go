@@ -13,7 +13,7 @@ import (
 func (s shop) subscribe(eventType string) {
 	s.t.Helper()
 	s.deploy("late", fmt.Sprintf("destination: late\naggregate: shop\non: [%s]\nbase_url: %s\nidempotent: false\nundo: none\n"+
-		"request: { url: \"/{{ event.name }}\" }\n%s\n", eventType, s.api.url, okResult))
+		"on_rejected: compensate\nrequest: { url: \"/{{ event.name }}\" }\n%s\n", eventType, s.api.url, okResult))
 }
 
 func TestStatus_FailsUntilRenamedEventsAreRetried(t *testing.T) {

@@ -122,7 +122,7 @@ func (c *checkout) deployProviders(ctx context.Context, what string) error {
 func addSecondProvider(dir, what string) error {
 	const condition = "when: event.total > 0"
 	first := condition
-	second := "when: false"
+	second := "when: event.total < 0" // no order
 	if what == story.ByCurrency {
 		first = fmt.Sprintf("%s && event.currency != %q", condition, story.Dollars)
 		second = fmt.Sprintf("%s && event.currency == %q", condition, story.Dollars)

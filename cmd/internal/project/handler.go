@@ -98,6 +98,12 @@ func (h Handler) Files(dir string) ([]File, error) {
 	return append(files, destination, secrets), nil
 }
 
+// parksRejections is added to the file of a handler for a later event, which must say what a rejection does.
+const parksRejections = `# A rejected call waits for an operator, as a refund must. Use compensate to undo this event instead,
+# or ignore to continue without the call.
+on_rejected: park
+`
+
 func (h Handler) destinationFile(dir string) (File, error) {
 	on, err := json.Marshal(h.EventTypes)
 	if err != nil {
@@ -112,6 +118,9 @@ handler: go
 # call that may have taken effect, instead of waiting for an operator.
 idempotent: false
 `, h.Dir(), h.Name, h.Aggregate, on)
+	if h.Source != nil && len(destinations.FollowingEvents(h.Source, h.EventTypes)) > 0 {
+		text = append(text, parksRejections...)
+	}
 	file := File{Path: filepath.Join(dir, apply.DestinationDir, h.Name+".yaml"), Text: text}
 	if err := h.check(file); err != nil {
 		return File{}, cmderr.Usage(fmt.Errorf("the handler's destination would be invalid, so nothing was written: %w", err))

@@ -49,6 +49,7 @@ type Expr struct {
 	reads   []Read
 	keys    []ref.Val // of its map literals; nil for a computed one
 	objects []Object
+	negated []string // see Negates
 }
 
 // String returns the source on one line.
@@ -152,6 +153,7 @@ func Compile(source string, variables []string) (*Expr, error) {
 	c := newCompiler(source, variables, parsed.NativeRep())
 	root := parsed.NativeRep().Expr()
 	objects := objectsIn(root, nil)
+	negated := negatedIn(root)
 	c.prepare(root, nil, use{})
 	if c.err != nil {
 		return nil, c.err
@@ -160,7 +162,7 @@ func Compile(source string, variables []string) (*Expr, error) {
 	if issues.Err() != nil {
 		return nil, firstIssue(source, issues)
 	}
-	e := &Expr{source: source, result: checked.OutputType(), reads: c.reads, keys: c.keys, objects: objects}
+	e := &Expr{source: source, result: checked.OutputType(), reads: c.reads, keys: c.keys, objects: objects, negated: negated}
 	root = checked.NativeRep().Expr()
 	c.lower(root)
 	// The program is planned without the checker's results: they describe the tree before it was

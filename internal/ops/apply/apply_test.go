@@ -90,7 +90,8 @@ func TestRun_WarnsOfCancelWithoutPayloadThatADestinationReads(t *testing.T) {
 	}
 	require.Empty(t, previewWarnings())
 
-	save(t, p.cfg.Destinations, "mail", strings.Replace(destination("mail", "booking", "/mail"), "on: placed", "on: canceled", 1))
+	mail := strings.Replace(destination("mail", "booking", "/mail"), "on: placed", "on: canceled\non_rejected: park", 1)
+	save(t, p.cfg.Destinations, "mail", mail)
 	require.Contains(t, previewWarnings(), "matches 1 of 2 recent rows")
 }
 

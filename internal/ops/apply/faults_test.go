@@ -208,7 +208,7 @@ func TestMoveRecipe_DoesNotChargeTwiceIfItsGuardIsFaulty(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			s := newShop(t, flowtest.Files{
-				"consumers/audit.yaml": "{ destination: audit, on: order.placed, when: false, handler: go }",
+				"consumers/audit.yaml": auditFile("order.placed"),
 				postpayPath:            recipeFile(t, postpayPath, `"!has(from.prepay)"`, "true"),
 			})
 			files := maps.Clone(s.files)

@@ -68,6 +68,9 @@ func TestRun_BlamesTheSourceForACreateEventThatItAdds(t *testing.T) {
 	t.Parallel()
 	p := newEditedProject(t)
 	p.saveSource("booking", sourceWithoutRules("booking")+"created_by: imported\nunique_by: {imported: once, placed: id}\n")
+	for name, path := range map[string]string{"mail": "/mail", "room": "/suites"} {
+		save(t, p.cfg.Destinations, name, destination(name, "booking", path)+"on_rejected: park\n")
+	}
 	require.Subset(t, p.apply(), []string{"source booking failed", "destination room waiting"})
 }
 

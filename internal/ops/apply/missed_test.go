@@ -1,6 +1,7 @@
 package apply_test
 
 import (
+	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -117,7 +118,7 @@ func TestRefusedDestination_DoesNotMissWhatWasChargedBeforeAMove(t *testing.T) {
 	t.Parallel()
 	renamed := chargeOn(t, "order.placed")
 	delete(renamed, chargePath)
-	renamed[prepayPath] = recipeFile(t, prepayPath, "order.placed", "order.shipped") + "renamed_from: charge\n"
+	renamed[prepayPath] = recipeFile(t, prepayPath, "order.placed", "order.shipped") + "renamed_from: charge\non_rejected: compensate\n"
 	replaced := chargeOn(t, "order.shipped")
 	replaced["consumers/authorize.yaml"] = "{ destination: authorize, on: order.placed, handler: go }"
 
@@ -148,11 +149,12 @@ func TestRefusedDestination_DoesNotMissWhatWasChargedBeforeAMove(t *testing.T) {
 func TestRefusedDestination_IsReportedDespiteUnrelatedRemovals(t *testing.T) {
 	t.Parallel()
 	s, charge := newShopWithoutCharge(t)
-	require.NoError(t, s.deploy(flowtest.Files{"consumers/survey.yaml": "{ destination: survey, on: order.shipped, handler: go }"}))
+	const survey = "{ destination: survey, on: order.shipped, on_rejected: ignore, handler: go }"
+	require.NoError(t, s.deploy(flowtest.Files{"consumers/survey.yaml": survey}))
 	require.Error(t, s.deploy(flowtest.Files{chargePath: "destination: ["}))
 	s.place("unpaid", "")
 
-	const renamed = "{ destination: log, renamed_from: audit, on: [order.placed, order.shipped], when: false, handler: go }"
+	renamed := strings.Replace(auditFile("[order.placed, order.shipped]"), "audit,", "log, renamed_from: audit,", 1)
 	s.cfg.Prune = true
 	require.NoError(t, s.register(flowtest.Files{chargePath: charge, "consumers/log.yaml": renamed}))
 	require.Equal(t, map[string][]string{"charge": {"unpaid"}}, s.missedOrders())
@@ -172,7 +174,7 @@ func TestMissedEvents_OmitAnOrderThatTheFormerProviderDeclined(t *testing.T) {
 	const oldPath = "consumers/old.yaml"
 	const newPath = "consumers/new.yaml"
 	s := newShop(t, flowtest.Files{oldPath: provider(t, "old", "true")})
-	switchedOff := provider(t, "old", "false")
+	switchedOff := provider(t, "old", "has(event.legacy)")
 	require.Error(t, s.deploy(flowtest.Files{oldPath: switchedOff, newPath: "destination: ["}))
 	s.place("paid", "old")
 	s.Play("declined", wording.Undone,

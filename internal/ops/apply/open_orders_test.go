@@ -120,11 +120,16 @@ const (
 	eitherCharge = "has(from.prepay) ? from.prepay.id : from.postpay.id"
 )
 
+// auditFile returns the file of a destination that receives the given events, and never makes a call.
+func auditFile(on string) string {
+	return "{ destination: audit, on: " + on + ", on_rejected: compensate, when: has(event.audit), handler: go }"
+}
+
 // chargeOn returns the files of the destination charge, and of one that keeps order.placed in use and makes no call.
 func chargeOn(t *testing.T, event string) flowtest.Files {
 	return flowtest.Files{
-		chargePath:             recipeFile(t, prepayPath, "prepay", "charge", "order.placed", event),
-		"consumers/audit.yaml": "{ destination: audit, on: [order.placed, order.shipped], when: false, handler: go }",
+		chargePath:             recipeFile(t, prepayPath, "prepay", "charge", "order.placed", event+"\non_rejected: compensate"),
+		"consumers/audit.yaml": auditFile("[order.placed, order.shipped]"),
 	}
 }
 
@@ -230,7 +235,7 @@ func TestMoveRecipe_ChargesLater(t *testing.T) {
 func TestMoveRecipe_ChargesEarlier(t *testing.T) {
 	t.Parallel()
 	original := flowtest.Files{
-		"consumers/audit.yaml": "{ destination: audit, on: order.placed, when: false, handler: go }",
+		"consumers/audit.yaml": auditFile("order.placed"),
 		postpayPath:            recipeFile(t, postpayPath, `"!has(from.prepay)"`, "true"),
 		refundPath:             recipeFile(t, refundPath, eitherCharge, "from.postpay.id"),
 	}

@@ -16,7 +16,7 @@ import (
 
 // payout returns the file of a destination that depends on no other.
 func payout(eventType string) string {
-	return strings.Replace(destination("payout", "booking", "/payouts"), "on: placed", "on: "+eventType, 1)
+	return strings.Replace(destination("payout", "booking", "/payouts"), "on: placed", "on: "+eventType, 1) + "on_rejected: park\n"
 }
 
 // checkFiles checks a project's files against the given versions.
@@ -38,8 +38,8 @@ func TestCheck_RequiresRuleForEveryCallButNotices(t *testing.T) {
 	const (
 		topic   = "aggregate: booking\ntopic: bookings\n"
 		missing = "the source booking needs unique_by for shipped"
-		notice  = "on_rejected: ignore\n"
 	)
+	notice := strings.Replace(payout("shipped"), "on_rejected: park", "on_rejected: ignore", 1)
 	for name, c := range map[string]struct{ source, payout, want string }{
 		"a rule":             {bookingSource("placed: once, shipped: id"), payout("shipped"), ""},
 		"no rule":            {bookingSource("placed: once"), payout("shipped"), missing},
@@ -47,8 +47,8 @@ func TestCheck_RequiresRuleForEveryCallButNotices(t *testing.T) {
 		"an ignored type":    {bookingSource("placed: once") + "ignore: shipped\n", payout("shipped"), missing},
 		"without created_by": {tableSource("booking"), payout("shipped"), missing},
 		"a topic":            {topic + "unique_by: {placed: id}", payout("shipped"), missing},
-		"a notice":           {bookingSource("placed: once"), payout("shipped") + notice, ""},
-		"an optional pivot":  {bookingSource("placed: once"), payout("shipped") + notice + "pivot: true\n", missing},
+		"a notice":           {bookingSource("placed: once"), notice, ""},
+		"an optional pivot":  {bookingSource("placed: once"), notice + "pivot: true\n", missing},
 		"a typo": {
 			bookingSource("placed: once, shipped: once"), payout("shippd"),
 			"(did you mean \"shipped\"? If not, add `\"shippd\": RULE` under unique_by",

@@ -29,7 +29,7 @@ func afterWrongCondition(t *testing.T) replayer {
 	r := newReplayer(t, files)
 	r.Play("1", wording.NeedsAction, "{ event: shipped, calls: [{ destination: capture, result: rejected }] }")
 	r.skip("capture")
-	r.Apply(captureWhen("false"))
+	r.Apply(captureWhen("has(event.typo)"))
 	r.Play("2", wording.Completed, "{ event: shipped, calls: [] }")
 	r.Play("3", wording.Completed, "{ event: shipped, calls: [] }")
 	r.Apply(captureWhen("true"))
@@ -91,7 +91,7 @@ func TestReplay_NamesTheFormerDestinationOfSkippedCalls(t *testing.T) {
 func TestStepSkipped_ListsOnlyWhatAConditionSkipped(t *testing.T) {
 	t.Parallel()
 	r := afterWrongCondition(t)
-	r.Apply(flowtest.Files{"consumers/gift.yaml": "{ destination: gift, on: shipped, when: false, handler: go, on_rejected: park }"})
+	r.Apply(flowtest.Files{"consumers/gift.yaml": "{ destination: gift, on: shipped, when: has(event.gift), handler: go, on_rejected: park }"})
 	r.Play("5", wording.Completed, "{ event: shipped, calls: [capture] }")
 
 	r.requireListed(inspect.Filter{Step: "skipped"}, "2", "3", "5")

@@ -172,7 +172,7 @@ func TestRollback_ChargesOnceUnderEitherChoice(t *testing.T) {
 		t.Run(string(choice), func(t *testing.T) {
 			s := newShop(t, providers("first", inEuros, "second", inDollars))
 			s.place("1", "USD")
-			s.Apply(providers("first", "true", "second", "false"))
+			s.Apply(providers("first", "true", "second", `event.currency == "none"`))
 			s.resumeStock()
 			s.expect("stock", wording.NeedsAction)
 			require.Contains(t, s.why().Next.Choice.Question, "second (made only under the old conditions)")
@@ -185,7 +185,7 @@ func TestRollback_ChargesOnceUnderEitherChoice(t *testing.T) {
 func TestRollback_EndsTheQuestion(t *testing.T) {
 	s := afterSplit(t)
 	s.expect("stock", wording.NeedsAction)
-	s.Apply(providers("first", "true", "second", "false"))
+	s.Apply(providers("first", "true", "second", `event.currency == "none"`))
 	s.expect("first", wording.Completed)
 }
 

@@ -22,6 +22,7 @@ canceled_by: canceled
 unique_by: { placed: $.attempt.id, canceled: $.attempt.id, returned: id }`,
 		"consumers/refund.yaml": `destination: refund
 on: returned
+on_rejected: compensate
 base_url: https://pay.example
 idempotent: true
 request: { url: /refunds }
@@ -65,7 +66,7 @@ status: Completed`,
 var renewals = flowtest.Files{
 	"sources/order.yaml":    "{ aggregate: order, topic: orders, created_by: placed, unique_by: { placed: once, renewed: id } }",
 	"consumers/open.yaml":   "{ destination: open, on: placed, handler: go, idempotent: true }",
-	"consumers/charge.yaml": "{ destination: charge, on: renewed, handler: go, idempotent: true }",
+	"consumers/charge.yaml": "{ destination: charge, on: renewed, on_rejected: compensate, handler: go, idempotent: true }",
 }
 
 // cancelableRenewals is a source for renewals that also has a cancel.

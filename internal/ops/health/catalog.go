@@ -76,6 +76,7 @@ var catalog = []check{
 	{name: "topic", subject: eachSource, run: checkSourceTopic},
 	{name: "subscribers", subject: eachSource, run: checkSubscribers},
 	{name: "repeats", subject: eachSource, run: checkRepeats},
+	{name: "dropped calls", subject: eachSource, run: checkDroppedCalls},
 	{name: "audit", subject: subjectOutbox, run: checkAudit},
 	{name: "audit", subject: eachSource, run: checkAudit},
 	{name: "prior rows", subject: eachSource, run: checkPriorRows, monitored: true},

@@ -60,6 +60,7 @@ var headlines = map[inspect.Code]wording.Headline{
 	SourcePriorRows:   {Title: "Earlier rows not delivered", Detail: "{} has rows from before it was added, which need a decision"},
 	SourceUnused:      {Title: "No destination", Detail: "some events of {} go nowhere"},
 	SourceRepeats:     {Title: "Unsafe rules for repeats", Detail: "an event of {} can take effect twice, or be ignored"},
+	SourceDropsCalls:  {Title: "Calls can be dropped", Detail: "an event of {} can end without a call that it needs"},
 	RolePrivileges:    {Title: "Permission missing", Detail: "Ebb's database role lacks access to {}"},
 	WebhookMissing:    {Title: "Webhook missing", Detail: "{} no longer says where to post outcomes"},
 	EventsMissed:      {Title: "Events missed", Detail: "{} did not receive some events"},

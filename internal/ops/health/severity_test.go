@@ -16,16 +16,17 @@ import (
 
 // mayWarn holds the files and functions that may report a warning, each with the reason why no order is short of its plan.
 var mayWarn = map[string]string{
-	"failover.go checkFailovers":       "every order was recovered, or is parked and has a finding of its own",
-	"failover.go checkLossless":        "no failover has happened",
-	"database.go checkPartitions":      "rows go to the default partition",
-	"kafka.go checkTopicSettings":      "no record has expired",
-	"database.go replicationFindings":  "the slot is intact",
-	"database.go storeFindings":        "the server has not failed",
-	"replication.go reportReplication": "no record has been lost",
-	"repeats.go checkRepeats":          "every order runs as its files say, and an error would fail the deployment that upgrades Ebb",
-	"slot.go slotFindings":             "a slot that is behind still delivers every row",
-	"horizon.go finding":               "a slow vacuum only delays",
+	"failover.go checkFailovers":         "every order was recovered, or is parked and has a finding of its own",
+	"failover.go checkLossless":          "no failover has happened",
+	"database.go checkPartitions":        "rows go to the default partition",
+	"kafka.go checkTopicSettings":        "no record has expired",
+	"database.go replicationFindings":    "the slot is intact",
+	"database.go storeFindings":          "the server has not failed",
+	"replication.go reportReplication":   "no record has been lost",
+	"repeats.go checkRepeats":            "every order runs as its files say, and an error would fail the deployment that upgrades Ebb",
+	"dropped_calls.go checkDroppedCalls": "as for checkRepeats, the files are those of an earlier release",
+	"slot.go slotFindings":               "a slot that is behind still delivers every row",
+	"horizon.go finding":                 "a slow vacuum only delays",
 
 	"../inspect/broken_undos.go brokenUndoFinding": "every call was made, and an undo that is needed parks with a finding of its own",
 }
