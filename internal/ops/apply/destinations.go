@@ -51,6 +51,7 @@ func (p *pass) register(ctx context.Context, entries []destinations.Entry) error
 	for _, entry := range entries {
 		if entry.Next != nil && len(p.plan.FaultsOf(entry.Source)) == 0 {
 			p.setRefusedSince(entry)
+			entry.Next.StartsWithSource = p.startsWithSource(entry)
 			next = append(next, entry.Next)
 		}
 	}

@@ -3,6 +3,7 @@ package apply
 import (
 	"context"
 
+	"github.com/ebbline/ebb/internal/destinations"
 	"github.com/ebbline/ebb/internal/ops/backfill"
 	"github.com/ebbline/ebb/internal/sources"
 )
@@ -19,4 +20,17 @@ func (p *pass) priorRowWarnings(ctx context.Context, spec *sources.Spec, r Resul
 		return nil
 	}
 	return []string{"table " + spec.Outbox.Table + " already has rows; `ebb status` will ask whether they need delivery"}
+}
+
+// startsWithSource reports whether a new destination belongs to a source that this pass has added for the first time.
+//
+// That source's stream may be running by now. If the service is too, its latest rows are too new for a backfill, so the
+// destination must receive them.
+func (p *pass) startsWithSource(entry destinations.Entry) bool {
+	spec := p.specOf(entry.Source)
+	if spec == nil || entry.Next.Version > 1 || entry.IsReplacement {
+		return false
+	}
+	source := p.results[key{Source, spec.Aggregate, spec.File}]
+	return source.Action == Added && source.Version == 1
 }

@@ -99,7 +99,7 @@ func (r *Registry) Register(ctx context.Context, next []*Version) ([]Change, err
 	(name, version, hash, spec, aggregate, event_types, rules, removed, applied_at, former_names, watermark, refused_since)
 VALUES ($1, $2, $3, $4, $5, $6, $7, $8, $9, $10, $11, $12)`,
 				v.Name, v.Version, v.Hash, v.Source, v.Aggregate, v.EventTypes, v.Rules, v.Removed,
-				at, allFormerNames(v, latest), watermarks[v.Aggregate], v.RefusedSince)
+				at, allFormerNames(v, latest), v.firstWatermark(registered, watermarks[v.Aggregate]), v.RefusedSince)
 			if err == nil {
 				err = inherit(ctx, tx, v, latest[v.Name])
 			}

@@ -51,6 +51,9 @@ type Version struct {
 	// RefusedSince is when the file was first refused or held back, or nil. The events from then until
 	// AppliedAt count as [Missed], if their type is new to the destination.
 	RefusedSince *time.Time
+	// StartsWithSource makes [Registry.Register] give the version the watermark of its source's latest version. The destination
+	// then also receives the records since that version. It is not stored.
+	StartsWithSource bool
 }
 
 // catalog caches the registered versions, which are immutable. The revision changes whenever a

@@ -82,6 +82,16 @@ func (r *Registry) watermarks(ctx context.Context, registered sources.Set, next 
 	return marks
 }
 
+// firstWatermark returns the watermark to store with a new version, given the present one of its topic.
+func (v *Version) firstWatermark(registered sources.Set, present *Watermark) *Watermark {
+	source := WatermarkOf(registered.Get(v.Aggregate))
+	if !v.StartsWithSource || source == nil {
+		return present
+	}
+	source.Outcomes = nil
+	return source
+}
+
 // planTime returns the event's time, adjusted to fall on the same side of each registration as its
 // record's offset. Using one time for all destinations keeps a rename atomic. The caller must hold
 // c.mu.

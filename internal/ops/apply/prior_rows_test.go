@@ -1,0 +1,57 @@
+package apply_test
+
+import (
+	"context"
+	"sync/atomic"
+	"testing"
+
+	"github.com/google/uuid"
+	"github.com/stretchr/testify/require"
+
+	"github.com/ebbline/ebb/internal/ops/apply"
+	"github.com/ebbline/ebb/internal/store/sagastore"
+	"github.com/ebbline/ebb/schemas"
+)
+
+func TestRun_CountsTheRowsWrittenWhileASourceFileWasInvalid(t *testing.T) {
+	t.Parallel()
+	p := newProject(t)
+	p.saveSource("booking", tableSource("booking")+"craeted_by: placed\n")
+	p.saveSource("trip", tableSource("trip"))
+	require.Contains(t, p.apply(), "source booking failed")
+	_, err := p.cfg.Pool.Exec(t.Context(), "INSERT INTO public.booking VALUES (1, '7', 'placed', '{}'), (2, '8', 'placed', '{}')")
+	require.NoError(t, err)
+
+	p.saveSource("booking", tableSource("booking"))
+	results, err := apply.Run(t.Context(), p.cfg)
+	require.NoError(t, err)
+	require.NoError(t, apply.Failures(results))
+	require.Regexp(t, "table public.booking already had 2 rows", results[0].Warnings)
+	require.NotRegexp(t, "already had", results[1].Warnings, "the table of trip is empty")
+}
+
+func TestRun_FirstDestinationsMissNoRowOfARunningService(t *testing.T) {
+	t.Parallel()
+	p := newProject(t)
+	var end atomic.Int64
+	growingTopic := func(context.Context, string) (*sagastore.Watermark, error) {
+		return &sagastore.Watermark{Ends: map[int32]int64{0: end.Add(10)}}, nil
+	}
+	var err error
+	p.cfg.Store, err = sagastore.Open(sagastore.Config{Env: p.cfg.Env, Encoder: schemas.NewCodec(nil), Watermark: growingTopic})
+	require.NoError(t, err)
+	p.saveSource("booking", tableSource("booking"))
+	p.saveDestination("room", "booking", "/rooms")
+	p.apply()
+	p.saveDestination("survey", "booking", "/surveys")
+	p.apply()
+
+	subscriptions, err := p.cfg.Store.Registry.Subscriptions(t.Context())
+	require.NoError(t, err)
+	starts := map[string]int64{}
+	for _, sub := range subscriptions {
+		starts[sub.Destination], _ = sub.Range(uuid.Nil, 0)
+	}
+	require.EqualValues(t, 10, starts["room"], "it starts with its source")
+	require.Equal(t, end.Load(), starts["survey"], "a later destination receives no history")
+}
