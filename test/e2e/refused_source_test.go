@@ -139,7 +139,7 @@ func TestRefusedSource_ReplaysLeaveTheLedgerRight(t *testing.T) {
 	for i, name := range []string{"mail", "stock", "authorize", "capture"} {
 		require.Equal(t, "destination "+name, missed[i].Subject)
 		require.Contains(t, missed[i].Message, "mail, stock, authorize, capture")
-		s.answer(missed[i], 0)
+		s.answer(missed[i], 1)
 		if name == "authorize" {
 			require.Regexp(t, "Completed.*never sent to capture", s.exits(0, "why", "shipped"))
 			for _, path := range []string{"/aggregates/cart/shipped", "/api/why/shipped"} {
@@ -179,7 +179,7 @@ func TestRefusedSource_ReportsItsEventsDespiteACrash(t *testing.T) {
 
 	s.restart()
 	for _, f := range s.awaitMissed(3) {
-		s.answer(f, 0)
+		s.answer(f, 1)
 	}
 	require.Equal(t, map[string][]string{"open": {"mail", "stock", "authorize"}}, s.ledger.Accounts())
 }
