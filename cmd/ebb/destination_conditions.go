@@ -119,5 +119,5 @@ func printConditionsQuestion(w io.Writer, d conditions.Deployment) {
 }
 
 func printConditionChoice(w io.Writer, d conditions.Deployment) {
-	fmt.Fprintf(w, "%s chose the %s conditions at %s UTC.\n", escape(d.Choice.Who), d.Choice.Conditions, wording.UTC(d.Choice.At))
+	fmt.Fprintf(w, "%s chose the %s conditions at %s UTC.\n", escape(d.Choice.Who), d.Choice.Conditions, wording.UTC(d.Choice.ChosenAt))
 }

@@ -937,8 +937,8 @@ components:
         choice:
           type: object
           description: Absent until an operator has chosen
-          required: [conditions, who, at]
-          properties: { conditions: { enum: [old, new] }, who: { type: string }, at: { type: string, format: date-time } }
+          required: [conditions, who, chosenAt]
+          properties: { conditions: { enum: [old, new] }, who: { type: string }, chosenAt: { type: string, format: date-time } }
     DeadLetter:
       type: object
       required: [id, topic, partition, offset, code, reason, key, valueBytes, createdAt]

@@ -23,6 +23,7 @@ var jsonFiles = []string{
 	"internal/recovery/*.go", "internal/recovery/*/*.go",
 	"internal/wording/suggest/choice.go", "internal/wording/suggest/fix.go",
 	"internal/store/sagastore/views_json.go", "internal/store/sagastore/views_details.go",
+	"internal/store/sagastore/operator_conditions.go",
 }
 
 // storedTypes are encoded only for the database, so their fields are named after its columns.

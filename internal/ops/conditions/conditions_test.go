@@ -132,6 +132,41 @@ func TestSplit_AsksAndNamesTheOtherCalls(t *testing.T) {
 	s.Play("2", wording.Completed, "{ event: placed, payload: { currency: USD }, calls: [stock, second] }")
 }
 
+func TestChoice_ReleasesMoreOrdersThanOneBatch(t *testing.T) {
+	testkit.Slow(t)
+	const orders = 300
+	s := newShop(t, flowtest.Files{"consumers/first.yaml": "{ destination: first, on: placed, handler: go }"})
+	for i := range orders {
+		require.NoError(t, s.Ingest(t.Context(), sagastore.Key{Type: "order", ID: fmt.Sprint(i)}, "placed", []byte("{}")))
+	}
+	s.Apply(flowtest.Files{"consumers/first.yaml": "{ destination: first, on: placed, when: false, handler: go }"})
+	latest, err := s.Store.Registry.VersionOf(t.Context(), "first", 2)
+	require.NoError(t, err)
+	file, err := endpoint.ParseVersion(latest)
+	require.NoError(t, err)
+	first, err := endpoint.New(endpoint.Config{Live: file, Store: endpoint.StoreOf(s.Store)})
+	require.NoError(t, err)
+	defer first.Close()
+	requireParked := func(want int64) {
+		t.Helper()
+		waiting, err := s.Store.Views.CallsWaitingBefore(t.Context(), latest)
+		require.NoError(t, err)
+		require.Equal(t, sagastore.WaitingCalls{Unsent: orders, Parked: want}, waiting)
+	}
+	claim := sagastore.ClaimRequest{Destination: "first", Direction: saga.Do, Limit: orders, TestConditions: first.TestConditions}
+	for isBusy := true; isBusy; {
+		batch, err := s.Store.Steps.Claim(t.Context(), claim)
+		require.NoError(t, err)
+		isBusy = batch.Busy > 0
+	}
+	requireParked(orders)
+
+	s.choose("first", 2, saga.OldConditions)
+	_, err = s.Store.Compensations.Sweep(t.Context(), 0, 1)
+	require.NoError(t, err)
+	requireParked(0)
+}
+
 func TestNewConditions_SkipAndGiveNothingUp(t *testing.T) {
 	s := afterSplit(t)
 	s.expect("stock", wording.NeedsAction)

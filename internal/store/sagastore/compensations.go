@@ -196,7 +196,7 @@ func (comp *Compensations) Sweep(ctx context.Context, failingFor time.Duration, 
 	if err := comp.inbox.releaseStranded(ctx, failingFor, limit); err != nil {
 		return got, fmt.Errorf("release steps whose records were lost: %w", err)
 	}
-	if err := comp.operator.retestConditions(ctx); err != nil {
+	if err := comp.operator.retestConditions(ctx, retestBatchesPerSweep); err != nil {
 		return got, fmt.Errorf("release steps whose conditions have changed: %w", err)
 	}
 	failed, err := comp.lateCompensations(ctx, failingFor, limit, true)

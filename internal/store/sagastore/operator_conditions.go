@@ -20,7 +20,7 @@ var ErrConditionsChosen = errors.New("the choice for this deployment has been ma
 type ConditionChoice struct {
 	Conditions saga.ConditionChoice `json:"conditions"`
 	Who        string               `json:"who"`
-	At         time.Time            `json:"at"`
+	ChosenAt   time.Time            `json:"chosenAt"`
 }
 
 // ConditionChoices holds the choices by their deployments' Version.AppliedAt, in Unix microseconds. A deployment is the
@@ -46,8 +46,8 @@ func readConditionChoices(ctx context.Context, db rowsReader) (ConditionChoices,
 	var appliedAt time.Time
 	var choice ConditionChoice
 	rows, _ := db.Query(ctx, "SELECT applied_at, conditions, who, chosen_at FROM ebb.condition_choices") // ForEachRow returns the error
-	_, err := pgx.ForEachRow(rows, []any{&appliedAt, &choice.Conditions, &choice.Who, &choice.At}, func() error {
-		choice.At = choice.At.UTC()
+	_, err := pgx.ForEachRow(rows, []any{&appliedAt, &choice.Conditions, &choice.Who, &choice.ChosenAt}, func() error {
+		choice.ChosenAt = choice.ChosenAt.UTC()
 		choices[appliedAt.UnixMicro()] = choice
 		return nil
 	})
@@ -58,8 +58,8 @@ func readConditionChoices(ctx context.Context, db rowsReader) (ConditionChoices,
 }
 
 // ChooseConditions decides which conditions apply to the calls that were waiting when a version of a destination was
-// registered. The choice covers every version of that deployment, and the steps that park only later. It releases those
-// that have parked already, and Sweep releases any that it misses. Repeating a choice changes nothing.
+// registered. The choice covers every version of that deployment, and the steps that park only later. It releases the
+// first steps that have parked already, and Sweep releases the rest. Repeating a choice changes nothing.
 //
 // Errors: ErrUnknownVersion, ErrNoReason, ErrConditionsChosen.
 func (o *Operator) ChooseConditions(ctx context.Context, name string, version int, conditions saga.ConditionChoice, by Action) error {
@@ -71,7 +71,7 @@ func (o *Operator) ChooseConditions(ctx context.Context, name string, version in
 	if err != nil {
 		return err
 	}
-	if err := o.retestConditions(ctx); err != nil {
+	if err := o.retestConditions(ctx, 1); err != nil {
 		return fmt.Errorf("the choice is stored, and the compensator will release the steps that wait for it: %w", err)
 	}
 	return nil
@@ -103,48 +103,60 @@ func saveConditionChoice(ctx context.Context, tx pgx.Tx, appliedAt time.Time, co
 // awaitsConditionsSQL matches the steps that have parked with a saga.ConditionQuestion.
 const awaitsConditionsSQL = `state = 'PARKED' AND reason_code = '` + string(saga.ReasonConditionChanged) + `'`
 
-// retestableSQL selects the steps whose question has an answer, or whose destination has another version since. The words of
+// endedQuestionsSQL selects the questions that have an answer, or whose destination has another version since. The words of
 // reason_arg are the fields of saga.ConditionQuestion.
-const retestableSQL = `WITH questions AS MATERIALIZED (
-	SELECT DISTINCT destination, reason_arg, string_to_array(reason_arg, ' ') AS fields FROM ebb.steps WHERE ` + awaitsConditionsSQL + `
-), outdated AS MATERIALIZED (
-	SELECT destination, reason_arg FROM questions q
-	WHERE fields[4] <> (SELECT count(*)::text FROM ebb.destinations WHERE name = q.destination OR q.destination = ANY (former_names))
-		OR EXISTS (SELECT FROM ebb.destinations d JOIN ebb.condition_choices USING (applied_at)
-			WHERE d.name = q.fields[1] AND d.version::text = q.fields[2])
+const endedQuestionsSQL = `WITH questions AS MATERIALIZED (
+	SELECT DISTINCT destination, reason_arg FROM ebb.steps WHERE ` + awaitsConditionsSQL + `
 )
-SELECT saga_id, destination FROM outdated JOIN ebb.steps USING (destination, reason_arg) WHERE ` + awaitsConditionsSQL + ` LIMIT $1`
+SELECT destination, reason_arg FROM questions q, string_to_array(reason_arg, ' ') AS fields
+WHERE fields[4] <> (SELECT count(*)::text FROM ebb.destinations WHERE name = q.destination OR q.destination = ANY (former_names))
+	OR EXISTS (SELECT FROM ebb.destinations d JOIN ebb.condition_choices USING (applied_at)
+		WHERE d.name = fields[1] AND d.version::text = fields[2])`
 
-// retestBatch is how many steps retestConditions releases in one transaction.
+// endedQuestion is a row of endedQuestionsSQL.
+type endedQuestion struct{ Destination, CodeArg string }
+
+const askingStepsSQL = `SELECT saga_id FROM ebb.steps WHERE destination = $1 AND reason_arg = $2 AND ` + awaitsConditionsSQL + `
+ORDER BY updated_at LIMIT $3`
+
+// retestBatch is how many steps retestConditions restarts in one transaction.
 const retestBatch = 256
 
-// retestConditions restarts the steps that retestableSQL selects.
-func (o *Operator) retestConditions(ctx context.Context) error {
-	for {
-		rows, _ := o.pool.Query(ctx, retestableSQL, retestBatch) // CollectRows returns the error
-		steps, err := pgx.CollectRows(rows, func(row pgx.CollectableRow) (SelectedStep, error) {
-			var t SelectedStep
-			err := row.Scan((*[16]byte)(&t.Saga), &t.Dest)
-			return t, err
-		})
-		if err != nil {
-			return err
-		}
-		restarted, err := o.retestSteps(ctx, steps)
-		if err != nil {
-			return err
-		}
-		if restarted == 0 || len(steps) < retestBatch {
-			return nil
+// retestBatchesPerSweep keeps a large release from delaying the other work of Sweep for long.
+const retestBatchesPerSweep = 64
+
+// retestConditions restarts the steps whose questions have ended, in at most maxBatches transactions for each question.
+func (o *Operator) retestConditions(ctx context.Context, maxBatches int) error {
+	rows, _ := o.pool.Query(ctx, endedQuestionsSQL) // CollectRows returns the error
+	questions, err := pgx.CollectRows(rows, pgx.RowToStructByPos[endedQuestion])
+	if err != nil {
+		return err
+	}
+	for _, q := range questions {
+		for range maxBatches {
+			restarted, err := o.retestSteps(ctx, q)
+			if err != nil {
+				return err
+			}
+			if restarted == 0 {
+				break
+			}
 		}
 	}
+	return nil
 }
 
-func (o *Operator) retestSteps(ctx context.Context, steps []SelectedStep) (restarted int, err error) {
-	if len(steps) == 0 {
+// retestSteps restarts one batch of the steps that ask q.
+func (o *Operator) retestSteps(ctx context.Context, q endedQuestion) (restarted int, err error) {
+	rows, _ := o.pool.Query(ctx, askingStepsSQL, q.Destination, q.CodeArg, retestBatch) // CollectRows returns the error
+	sagas, err := pgx.CollectRows(rows, pgx.RowTo[saga.ID])
+	if err != nil {
+		return 0, err
+	}
+	if len(sagas) == 0 {
 		return 0, nil
 	}
-	owners, err := o.views.AggregatesOf(ctx, sagaIDsOf(steps))
+	owners, err := o.views.AggregatesOf(ctx, sagas)
 	if err != nil {
 		return 0, err
 	}
@@ -154,12 +166,12 @@ func (o *Operator) retestSteps(ctx context.Context, steps []SelectedStep) (resta
 	}
 	err = o.transactAndNotify(ctx, "operate", needs, func(u *unitOfWork) error {
 		restarted = 0
-		for _, t := range steps {
-			l := u.aggs[owners[t.Saga]]
+		for _, id := range sagas {
+			l := u.aggs[owners[id]]
 			if l == nil || l.err != nil {
 				continue
 			}
-			isRestarted := l.agg.RetestConditions(u.env, t.Saga, t.Dest)
+			isRestarted := l.agg.RetestConditions(u.env, id, q.Destination)
 			if isRestarted {
 				restarted++
 			}
