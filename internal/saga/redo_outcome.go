@@ -77,6 +77,9 @@ func (a *Aggregate) parkIfWrittenDuringRedo(ev Event, s *Saga, steps ...*Step) {
 // before it knows of the redos in its lost period. It takes every later event for one that was
 // written during those.
 func (a *Aggregate) parkBehindLostRedos(lost LostPeriod) {
+	if !a.HasRedo() {
+		return
+	}
 	for _, s := range a.Sagas {
 		unsent := slices.DeleteFunc(slices.Clone(s.Steps), func(t *Step) bool { return t.Epoch > 0 || t.SentByOperator })
 		a.parkBehindRedos(s, lost.From, unsent)
