@@ -33,7 +33,7 @@ var (
 	// dependents, have not finished.
 	ErrOutOfOrder = errors.New("preceding steps have not finished")
 	// ErrNotInDoubt is returned by ResolveNotHappened and ResolveRejected for a step that is known
-	// not to have taken effect.
+	// not to have taken effect. ResolveHappened also returns it if [Step.AsksIfStillNeeded] is true.
 	ErrNotInDoubt = errors.New("step is not in doubt")
 	// ErrDebt is returned by Compensate for a later event with a call that is owed. The order would
 	// stand, and nothing would show that the call is missing.
@@ -127,6 +127,9 @@ func (a *Aggregate) ResolveHappened(env Env, id ID, dest string, dir Direction, 
 	s, t := a.findStep(id, dest, dir)
 	if t == nil {
 		return ErrNoStep
+	}
+	if t.AsksIfStillNeeded() {
+		return ErrNotInDoubt
 	}
 	if err := a.resolveHappened(env, s, t, undoMode, "an operator confirmed that it took effect"); err != nil {
 		return err

@@ -170,6 +170,8 @@ func TestRedo_AsksIfALaterEventHasACallToMake(t *testing.T) {
 	require.True(t, undo.AsksIfStillNeeded())
 	require.Equal(t, "B", undo.CodeArg)
 
+	require.ErrorIs(t, o.ResolveHappened(o.env, eventID(0), "A", saga.Undo, 0), saga.ErrNotInDoubt, "it was never sent")
+
 	dropped := o.Clone()
 	require.NoError(t, dropped.SkipStep(o.env, eventID(0), "A", saga.Undo, "the edit voids it"))
 	require.False(t, dropped.Find(eventID(0)).Unfinished())

@@ -38,7 +38,7 @@ func (c *checkout) truthfulDecision(m story.Move) (bulk.Decision, *money.Account
 		d.Destination = m.At
 		d.Direction = directionOf(m.Call).String()
 	}
-	sent := c.sent[m.Call]
+	sent := c.latestRequest(m.Call)
 	result, reply := s.Account.LookUp(sent.Key)
 	hadNoEffect := result == money.NotReceived || result == money.Refused
 	account := s.Account

@@ -38,6 +38,16 @@ func (c *checkout) answersFalsely(m story.Move) bool {
 	})
 }
 
+// latestRequest returns the request that Ebb has sent for a call. The undo of a redo that awaits an answer has none, although
+// an earlier redo may have sent one.
+func (c *checkout) latestRequest(call story.Call) sentRequest {
+	awaitsAnswer := func(step oracle.Step) bool { return step.Call == call && step.Code == string(saga.ReasonLaterCalls) }
+	if call.Undo && slices.ContainsFunc(c.order(call.Order).Event(call.Event).Steps, awaitsAnswer) {
+		return sentRequest{}
+	}
+	return c.sent[call]
+}
+
 // lossAndResend returns the moves in which a provider loses an edited order, and the operator resends its calls. It returns
 // nil if the order has no such edit.
 func (g *checkoutGenerator) lossAndResend(o *order) []story.Move {
