@@ -113,7 +113,7 @@ func AddSource(ctx context.Context, installation provision.Config, opts SourceOp
 		out.Next = append(out.Next, passwordSteps(spec, installation.Namespace)...)
 	}
 	if installation.Store == nil {
-		out.Next = append(out.Next, "run `ebb up`, which applies the file; so does `deploy/compose/deploy`; in other deployments, run `ebb apply`")
+		out.Next = append(out.Next, "run `ebb up`, which applies the file; so does `deploy/compose/deploy`; elsewhere, run `ebb apply`")
 		return out, checked.Err
 	}
 	if checked.Err != nil {
