@@ -202,7 +202,8 @@ func Lock(ctx context.Context, conn *pgx.Conn, aggregate string) error {
 // Insert stores a version without any checks. Use sagastore.Registry.RegisterSource, which orders the
 // registration relative to the events being consumed.
 func Insert(ctx context.Context, tx pgx.Tx, ns names.Namespace, v *Version) error {
-	_, err := tx.Exec(ctx, `INSERT INTO ebb.sources (aggregate, version, file, spec, topic, removed, applied_at, watermark, creates, prior_rows)
+	_, err := tx.Exec(ctx, `INSERT INTO ebb.sources
+		(aggregate, version, file, spec, topic, removed, applied_at, watermark, creates, prior_rows)
 		VALUES ($1, $2, $3, $4, $5, $6, $7, $8, $9, $10)`,
 		v.Aggregate, v.Number, v.File, v.Text, v.Topic(ns), v.Removed, v.AppliedAt, v.Watermark, len(v.CreatedBy) > 0, v.PriorRows)
 	return err

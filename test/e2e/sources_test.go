@@ -73,9 +73,9 @@ func startSourceSuite(t *testing.T, start func(*sourceSuite) sourceCase) *source
 	})
 	s.started()
 	s.ebb.AwaitReady()
-	// The source may wait for a topic that started has just created. Its destinations are applied after it, and
-	// receive no earlier event.
+	// The source may wait for a topic that started has just created. Its destinations are applied after it.
 	s.awaitText("2", "SELECT count(DISTINCT name)::text FROM ebb.destinations WHERE name IN ('reserve', 'charge')")
+	s.confirm("source", "backfill", s.aggregate, "--none") // one table has a row from before its source
 	return s
 }
 
@@ -213,7 +213,6 @@ func (s *sourceSuite) testReplay() {
 
 func (s *sourceSuite) testHealth() {
 	require.Regexp(s.t, s.reconciled, s.awaitExit(s.reconcileExit, "recover", "--dry-run"))
-	s.confirm("source", "backfill", s.aggregate, "--none") // one table has a row from before its source
 	s.awaitExit(0, "status", "--all")
 	s.awaitStatus(0, "No problems found")
 	require.Contains(s.t, s.exits(0, "source", "list"), s.aggregate)
