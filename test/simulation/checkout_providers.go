@@ -154,9 +154,9 @@ func addSecondProvider(dir, what string) error {
 	)
 }
 
-// chooseConditions runs `ebb destination conditions authorize VERSION --use CHOICE`.
-func (c *checkout) chooseConditions(ctx context.Context, m story.Move) error {
-	d, err := conditions.Describe(ctx, c.Store, story.FirstProvider, m.Ref)
+// choose runs `ebb destination conditions` for a Choose move. suitsNew says whether the operator may choose the new ones.
+func (w *world) choose(ctx context.Context, destination string, m story.Move, suitsNew func(conditions.Deployment) bool) error {
+	d, err := conditions.Describe(ctx, w.Store, destination, m.Ref)
 	if errors.Is(err, conditions.ErrUnchanged) || errors.Is(err, sagastore.ErrUnknownVersion) {
 		return errImpossible
 	}
@@ -164,13 +164,13 @@ func (c *checkout) chooseConditions(ctx context.Context, m story.Move) error {
 		return err
 	}
 	choice := saga.ConditionChoice(m.What)
-	if d.Choice != nil || choice == saga.NewConditions && !c.suitsNewConditions(d) {
+	if d.Choice != nil || choice == saga.NewConditions && !suitsNew(d) {
 		return errImpossible
 	}
-	c.tick()
-	c.touchOpenOrders()
-	c.run.Reached["choose "+m.What] = true
-	return c.Store.Operator.ChooseConditions(ctx, d.Destination, d.Version, choice, byOperator)
+	w.tick()
+	w.touchOpenOrders()
+	w.run.Reached["choose "+m.What] = true
+	return w.Store.Operator.ChooseConditions(ctx, d.Destination, d.Version, choice, byOperator)
 }
 
 // suitsNewConditions reports whether a careful operator would choose the new conditions. They move an order in dollars from

@@ -124,7 +124,7 @@ func (c *checkout) makeMove(ctx context.Context, m story.Move) error {
 	case story.Providers:
 		err = c.deployProviders(ctx, m.What)
 	case story.Choose:
-		err = c.chooseConditions(ctx, m)
+		err = c.choose(ctx, story.FirstProvider, m, c.suitsNewConditions)
 	case story.Connect:
 		err = c.changeConnection(m.What)
 	case story.Edit:

@@ -307,6 +307,8 @@ func (g *generator) preparations(o *order, e *oracle.Event) []story.Move {
 			moves = append(moves, story.Move{Kind: story.Release, Call: at})
 		case code == saga.ReasonUnmatched || c.Undo:
 			moves = append(moves, story.Move{Kind: story.Edit, What: "correct", Call: at})
+		case code == saga.ReasonConditionChanged:
+			moves = append(moves, story.Move{Kind: story.Choose, What: pick(g.dice, "old", "new"), Call: at})
 		case code == saga.ReasonInvalidDelay:
 			moves = append(moves, story.Move{Kind: story.Edit, What: pick(g.dice, "delay", "no-delay"), Call: at})
 		case e.Unwanted == c.At:

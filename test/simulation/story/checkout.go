@@ -44,7 +44,7 @@ const (
 	Replay  Kind = "replay"  // replays an order to a destination in the mode What: "missed", "resend" or "redo"
 )
 
-// The moves that divide the payments of Checkout between two providers.
+// The moves that change conditions. Choose is also possible without a recipe, and then applies to the destination At.
 const (
 	Providers Kind = "providers" // applies the files for What: ByCurrency, SecondOff or SecondPruned
 	Choose    Kind = "choose"    // chooses the conditions What for version Ref of FirstProvider, or else for its latest change

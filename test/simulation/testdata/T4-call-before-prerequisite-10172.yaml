@@ -12,4 +12,5 @@ moves:
   - {move: wait, for: 25h0m0s}
   - {move: write, what: returned, order: 18, event: 2}
   - {move: edit, what: when, at: alpha}
+  - {move: choose, what: new, at: alpha}
   - {move: act, what: not-happened, order: 18, event: 1, at: alpha}

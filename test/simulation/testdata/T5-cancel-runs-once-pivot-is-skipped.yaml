@@ -14,4 +14,5 @@ moves:
   - {move: wait, for: 25h0m0s}
   - {move: write, what: canceled, order: 7, event: 4}
   - {move: edit, what: when, at: beta}
+  - {move: choose, what: new, at: beta}
   - {move: act, what: compensate, order: 7, event: 2}
