@@ -13,3 +13,4 @@ undo:
   method: POST
   url: /charges/{{ response.charge.id }}/refunds
   result: [ { succeeded: status == 200 } ]
+on_rejected: compensate
