@@ -14,7 +14,7 @@ func TestSagaHelp_SaysWhatBecomesOfTheMoney(t *testing.T) {
 		"record happened":     {"If the saga is being undone, or is undone later", `use "ebb saga record manual"`},
 		"record not-happened": {"Ebb also sends an undo again, such as a refund", "charge or refund a customer twice"},
 		"record rejected":     {"on_rejected: park, past a pivot", "A declined undo leaves its call in effect"},
-		"record manual":       {`use "ebb saga record happened" instead`, "may have taken effect too, and Ebb will not undo it"},
+		"record manual":       {`use "ebb saga record happened" instead`, "the order needs action until you have checked it"},
 		"record not-needed":   {"first record whether it happened"},
 		"skip":                {"If you skip a refund, the customer stays charged", "including undos"},
 		"retry":               {"only if Ebb can look it up or resend it safely"},
