@@ -96,7 +96,9 @@ func (t *Step) startResend(env Env) {
 
 // UnsafeResendCodes lists the codes of a step that is parked because its destination would not
 // recognize a resend.
-var UnsafeResendCodes = []ReasonCode{ReasonUnsafeToResend, ReasonKeyExpired, ReasonAddressChanged, ReasonCredentialChanged, ReasonHistoryLost}
+var UnsafeResendCodes = []ReasonCode{
+	ReasonUnsafeToResend, ReasonKeyExpired, ReasonAddressChanged, ReasonCredentialChanged, ReasonHistoryLost,
+}
 
 // AwaitsConfirmation reports whether Resend has put the step's success in doubt, and only an
 // operator can tell whether the destination has the effect. The answer then covers every attempt,

@@ -80,7 +80,8 @@ func sendDespiteRedoActions(s *saga.Saga, ofSteps []AvailableAction) []Available
 	hasOtherCause := func(t *saga.Step) bool {
 		return t.State == saga.Parked && (t.Code != saga.ReasonWrittenDuringRedo || t.InDoubt())
 	}
-	if slices.ContainsFunc(s.Steps, hasOtherCause) || !slices.ContainsFunc(ofSteps, func(m AvailableAction) bool { return m.Action == Retry }) {
+	canRetry := slices.ContainsFunc(ofSteps, func(m AvailableAction) bool { return m.Action == Retry })
+	if !canRetry || slices.ContainsFunc(s.Steps, hasOtherCause) {
 		return nil
 	}
 	return []AvailableAction{{

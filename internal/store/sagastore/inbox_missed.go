@@ -200,7 +200,8 @@ const canceledWithoutSagaSQL = `EXISTS (SELECT FROM ebb.cancel_markers c
 
 // sameLifecycleSQL is the condition that no create separates an event e from the saga standing.
 const sameLifecycleSQL = `NOT (e.is_create AND standing.aggregate_version < e.aggregate_version) AND NOT EXISTS (
-	SELECT FROM ebb.sagas created WHERE (created.aggregate_type, created.aggregate_id, created.kind) = (e.aggregate_type, e.aggregate_id, 'create')
+	SELECT FROM ebb.sagas created
+	WHERE (created.aggregate_type, created.aggregate_id, created.kind) = (e.aggregate_type, e.aggregate_id, 'create')
 		AND created.aggregate_version > least(standing.aggregate_version, e.aggregate_version)
 		AND created.aggregate_version <= greatest(standing.aggregate_version, e.aggregate_version))`
 
