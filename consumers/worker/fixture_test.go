@@ -229,8 +229,11 @@ func newFakeEndpoint() *fakeEndpoint {
 	return &fakeEndpoint{effects: map[string]int{}, freezeProxy: make(chan struct{})}
 }
 
-// TestConditions implements worker.Endpoint.
-func (*fakeEndpoint) TestConditions(*sagastore.Version, sagastore.Claimed, map[string]sagastore.Response) saga.Verdict {
+// TestConditions implements worker.Endpoint. Every condition is false.
+func (*fakeEndpoint) TestConditions(v *sagastore.Version, _ sagastore.Claimed, _ map[string]sagastore.Response) saga.Verdict {
+	if v.Rules.Conditional {
+		return saga.VerdictNoCall
+	}
 	return saga.VerdictCall
 }
 

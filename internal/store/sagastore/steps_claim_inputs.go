@@ -38,6 +38,9 @@ type requestInput struct {
 	requests    int
 	undos       int   // number of undo requests for a do step
 	err         error // why the event, the request or a response cannot be decrypted
+
+	// hasAllResponses reports whether responses has those of the whole saga, and not only those that the step's version reads.
+	hasAllResponses bool
 }
 
 // decrypt returns the plaintext of a stored body. A failure is recorded in m.err, because it must delay only this step.
@@ -74,7 +77,7 @@ func (u *unitOfWork) loadForClaim(
 	ids := make([]pgtype.UUID, len(found))
 	for i, c := range found {
 		needs[i] = scopeForSaga(c.key, c.saga)
-		inputs[c.saga] = &requestInput{responses: map[string]Response{}}
+		inputs[c.saga] = &requestInput{responses: map[string]Response{}, hasAllResponses: true}
 		ids[i] = pgtype.UUID{Bytes: c.saga, Valid: true}
 	}
 	u.lockKeys(append(needs, additional...))

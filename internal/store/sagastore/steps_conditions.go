@@ -20,13 +20,15 @@ func (u *unitOfWork) hasChangedFile(t *saga.Step) bool {
 	return latest != nil && latest.Version > t.DecidingVersion()
 }
 
-// chooseVersion pins step t to the version under which it is about to be claimed. It returns false if the step has parked
-// or ended instead, or the transaction has failed.
+// chooseVersion pins step t to the version under which it is about to be claimed. It returns false if the step must not
+// be claimed, usually because it has parked or ended instead.
 func (u *unitOfWork) chooseVersion(ctx context.Context, req ClaimRequest, k Key, s *saga.Saga, t *saga.Step, m *requestInput) bool {
 	a := u.aggs[k].agg
 	switch {
 	case t.Dir == saga.Undo, !u.hasChangedFile(t), u.repeatsLostCondition(s, t):
 		return true
+	case !m.hasAllResponses: // the file has changed during this transaction, so the step is left to Claim
+		return false
 	case m.err != nil, req.TestConditions == nil, t.State == saga.Resolving && !t.InDoubt(): // no condition decides this claim
 		u.pin(a, s, t)
 		return true
