@@ -139,7 +139,7 @@ func TestChoice_ReleasesMoreOrdersThanOneBatch(t *testing.T) {
 	for i := range orders {
 		require.NoError(t, s.Ingest(t.Context(), sagastore.Key{Type: "order", ID: fmt.Sprint(i)}, "placed", []byte("{}")))
 	}
-	s.Apply(flowtest.Files{"consumers/first.yaml": "{ destination: first, on: placed, when: false, handler: go }"})
+	s.Apply(flowtest.Files{"consumers/first.yaml": "{ destination: first, on: placed, when: has(event.total), handler: go }"})
 	latest, err := s.Store.Registry.VersionOf(t.Context(), "first", 2)
 	require.NoError(t, err)
 	file, err := endpoint.ParseVersion(latest)
