@@ -8,3 +8,4 @@ moves:
   - {move: ship, order: 1, event: 2}
   - {move: act, what: compensate, order: 1, event: 1}
   - {move: act, what: manual, order: 1, event: 2, at: capture}
+  - {move: act, what: dismiss-conflict, order: 1, event: 2, at: capture}
