@@ -56,9 +56,10 @@ const (
 	// ReasonKeyExpired marks a step that is parked in doubt because the destination has forgotten
 	// its key.
 	ReasonKeyExpired ReasonCode = "key_expired"
-	// ReasonAddressChanged and ReasonCredentialChanged mark a step that is parked because the
-	// destination may not know its earlier request, or the call that it undoes. See [Connection].
-	ReasonAddressChanged    ReasonCode = "address_changed"
+	// ReasonAddressChanged marks a step that is parked because its new address may not know its
+	// earlier request, or the call that it undoes. See [Connection].
+	ReasonAddressChanged ReasonCode = "address_changed"
+	// ReasonCredentialChanged is the equivalent of ReasonAddressChanged for a new credential.
 	ReasonCredentialChanged ReasonCode = "credential_changed"
 	// ReasonUnresolved marks a step that is parked in doubt after its resends or lookups.
 	ReasonUnresolved ReasonCode = "unresolved"

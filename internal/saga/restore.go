@@ -1,6 +1,9 @@
 package saga
 
-import "slices"
+import (
+	"cmp"
+	"slices"
+)
 
 // PublishedHistory holds the published events of an aggregate whose saga store has lost data.
 type PublishedHistory struct {
@@ -83,7 +86,7 @@ type PublishedCancel struct {
 // restores from checkpoints. Restore returns the results that changed a step.
 func (a *Aggregate) Restore(env Env, history PublishedHistory) []RestoredStep {
 	current := a.currentResults(history.Steps)
-	restored := a.applyResults(env, history.Steps, current, a.restoreStep)
+	restored := a.applyResults(env, history, current, a.restoreStep)
 	for _, p := range history.Sagas {
 		switch p.Kind {
 		case SagaCompleted:
@@ -112,7 +115,7 @@ func (a *Aggregate) Restore(env Env, history PublishedHistory) []RestoredStep {
 	for _, p := range history.Sagas {
 		a.restoreSaga(env, p)
 	}
-	restored = append(restored, a.applyResults(env, history.Steps, current, a.restoreUndo)...)
+	restored = append(restored, a.applyResults(env, history, current, a.restoreUndo)...)
 	a.parkBehindLostRedos(history.Lost)
 	a.advance(env)
 	return restored
@@ -153,15 +156,16 @@ func (a *Aggregate) currentResults(results []PublishedStep) []int {
 
 // applyResults calls apply for the results at the indexes. apply returns the step it changed, or
 // nil.
-func (a *Aggregate) applyResults(env Env, results []PublishedStep, indexes []int, apply func(Env, PublishedStep) *Step) []RestoredStep {
+func (a *Aggregate) applyResults(env Env, history PublishedHistory, indexes []int, apply func(Env, PublishedStep) *Step) []RestoredStep {
 	var out []RestoredStep
 	for _, i := range indexes {
-		p := results[i]
+		p := history.Steps[i]
 		_, do := a.findStep(p.Saga, p.Dest, Do)
 		resent := do != nil && do.Seq != 0 && do.Seq == p.Seq && p.Since > 0
 		if t := apply(env, p); t != nil {
 			t.Since = max(t.Since, p.Since)
 			t.Epoch = max(t.Epoch, p.Since)
+			t.FirstSent = cmp.Or(t.FirstSent, history.Lost.From) // the earliest start of its idempotency window
 			out = append(out, RestoredStep{Index: i, Step: *t, Resent: resent && t.Dir == Do})
 		}
 	}
