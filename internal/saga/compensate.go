@@ -34,7 +34,7 @@ func (a *Aggregate) startFailing(env Env, s *Saga, cause Step, c Outcome, reason
 	s.FailingSince = env.Now
 	s.Cause = cause.Dest
 	s.PendingDecision = ""
-	if s.OutlivesCreate && (s.isPivotEvent() || s.Kind == ExtraCreate) {
+	if s.OutlivesCreate && (a.Policy.IsPivotEvent(s) || s.Kind == ExtraCreate) {
 		a.withdrawProtection(s)
 	}
 	a.fence(env, s)

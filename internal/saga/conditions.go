@@ -156,10 +156,13 @@ func (a *Aggregate) FollowConditions(env Env, id ID, dest string, h ConditionHis
 		return hasOnlyNotices || a.followConditionsAfterLoss(env, t, own, verdict, unanswered != nil)
 	}
 
-	// The latest version needs no choice in three more cases. A notice needs no operator. A step
-	// without a verdict waits or parks. And a call that may be owed is either sent on an operator's
-	// word, or parks because its condition is false.
-	isOwed := s.mayBeOwed(t) && (unanswered != nil || latest.Verdict == VerdictCall)
+	// Some steps follow the latest version without a choice:
+	//
+	//   - A notice needs no operator.
+	//   - A step without a verdict waits or parks.
+	//   - A call that may be owed is sent on an operator's word, or parks because its condition is
+	//     false. Once there is a choice, that decides it like any other call.
+	isOwed := s.mayBeOwed(t) && unanswered != nil
 	if hasOnlyNotices || latest.Verdict == VerdictUnknown || isOwed {
 		upgraded := a.Upgrade(env, id, dest, latest.Version, latest.Rules)
 		if upgraded || hasOnlyNotices || verdict == VerdictUnknown {

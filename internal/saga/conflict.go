@@ -170,7 +170,7 @@ func (a *Aggregate) DismissConflict(env Env, id ID, dest string, dir Direction) 
 		return ErrNoConflict
 	}
 	t.Conflict = ConflictDismissed
-	t.LeftPending = false
+	t.LeftRequest = false
 	a.advance(env)
 	return nil
 }
@@ -202,12 +202,12 @@ func DescribeConflict(state StepState, manual bool, reported Outcome, success st
 // also applies to a step that was skipped. Nothing depends on a notice that is in doubt.
 func (t *Step) HasUnsettledRequest() bool {
 	wasSkippedInDoubt := t.EffectRemains && !t.EffectCertain
-	return t.Pending() || t.LeftPending || wasSkippedInDoubt || t.InDoubt() && !t.IsNotice()
+	return t.Pending() || t.LeftRequest || wasSkippedInDoubt || t.InDoubt() && !t.IsNotice()
 }
 
 // CompletedBesideOwnRequest reports whether an operator has completed the step manually while its own
 // request was pending or in doubt, and has yet to dismiss the resulting conflict.
-func (t *Step) CompletedBesideOwnRequest() bool { return t.CompletedManually && t.LeftPending }
+func (t *Step) CompletedBesideOwnRequest() bool { return t.CompletedManually && t.LeftRequest }
 
 // ReasonOwnRequest describes the conflict of a step with [Step.CompletedBesideOwnRequest], until a
 // result is delivered.

@@ -64,6 +64,8 @@ func (s *Saga) parkForConnection(env Env, t *Step) (parked bool) {
 	switch {
 	case t.AddressChanged && (sendsRequest || looksUpUndo):
 		t.park(ReasonAddressChanged, "not resent, because the address has changed since the request was sent")
+	case change.code == ReasonAddressChanged && looksUpUndo && !sendsRequest:
+		t.park(ReasonAddressChanged, "not looked up, because the address has changed since the call was sent")
 	case t.CredentialChanged && sendsRequest:
 		t.park(ReasonCredentialChanged, "not resent, because the credential has changed since the request was sent and there is no lookup")
 	case isElsewhere && sendsRequest && s.Step(t.Dest, Do).UndoByKey:
@@ -80,17 +82,17 @@ type connectionChange struct {
 	part string
 }
 
-// changeSinceCall reports how the connection of t differs from that of the call which it undoes. It
-// returns false for a do step.
+// changeSinceCall reports how the connection of the latest claim of t differs from that of the call
+// which it undoes. It returns false for a do step.
 func (s *Saga) changeSinceCall(t *Step) (change connectionChange, changed bool) {
 	if t.Dir != Undo {
 		return connectionChange{}, false
 	}
 	call := s.Step(t.Dest, Do)
 	switch {
-	case differ(call.Address, t.Address):
+	case t.AddressChanged, differ(call.Address, t.Address):
 		return connectionChange{ReasonAddressChanged, "address"}, true
-	case call.hasOtherCredential(t.connection()):
+	case t.CredentialChanged, call.hasOtherCredential(t.connection()):
 		return connectionChange{ReasonCredentialChanged, "credential"}, true
 	}
 	return connectionChange{}, false

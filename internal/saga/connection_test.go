@@ -158,3 +158,26 @@ func TestUndo_ThatFindsNothingNeedsSameConnection(t *testing.T) {
 		require.Equal(t, tc.want, c.step(saga.Undo).State, name)
 	}
 }
+
+func TestUndo_InDoubtIsNotTakenForDoneElsewhere(t *testing.T) {
+	t.Parallel()
+	gone := saga.Result{Outcome: saga.OutcomeSucceeded, Status: http.StatusNotFound}
+	for name, tc := range map[string]struct {
+		sentOver, askedOver saga.Connection
+		response            saga.Outcome
+		answer              saga.Result
+	}{
+		"polled at a new address":         {firstConnection, otherAddress, saga.OutcomePending, gone},
+		"looked up with a new credential": {firstConnection, otherCredential, saga.OutcomeUnknown, gone},
+		"sent and looked up elsewhere":    {otherAddress, otherAddress, saga.OutcomeUnknown, succeeds},
+	} {
+		c := startCharge(t, saga.Rules{UndoLookup: true}, saga.OutcomeSucceeded)
+		require.NoError(t, c.agg.Compensate(c.env, eventID(0), "canceled"))
+		c.agg.StartCompensation(c.env, eventID(0))
+		require.True(t, c.attempt(saga.Undo, tc.sentOver, saga.Result{Outcome: tc.response}), name)
+
+		c.attempt(saga.Undo, tc.askedOver, tc.answer)
+		require.Equal(t, saga.Parked, c.step(saga.Undo).State, name)
+		require.True(t, c.step(saga.Undo).InDoubt(), name)
+	}
+}

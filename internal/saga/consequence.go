@@ -29,7 +29,8 @@ type Consequence struct {
 // consequencesSince returns the consequences of the transition that has turned old into a.
 func (a *Aggregate) consequencesSince(env Env, old *Aggregate) []Consequence {
 	outlivesCreate := slices.ContainsFunc(old.Sagas, func(s *Saga) bool { return s.OutlivesCreate })
-	undoesPivotEvent := slices.ContainsFunc(forward(old.Sagas), func(s *Saga) bool { return s.isPivotEvent() && !a.Find(s.ID).isForward() })
+	isUndonePivotEvent := func(s *Saga) bool { return a.Policy.IsPivotEvent(s) && !a.Find(s.ID).isForward() }
+	undoesPivotEvent := slices.ContainsFunc(forward(old.Sagas), isUndonePivotEvent)
 	if !outlivesCreate && !undoesPivotEvent && !old.LacksCall() && !a.LacksCall() {
 		return nil
 	}
@@ -43,7 +44,7 @@ func (a *Aggregate) consequencesSince(env Env, old *Aggregate) []Consequence {
 			}
 			before := prospectOf(old, oldForecast, s.ID, t.Dest)
 			after := prospectOf(a, newForecast, s.ID, t.Dest)
-			kind, dependency := compareProspects(before, after)
+			kind, dependency := a.compareProspects(before, after)
 			if kind != 0 {
 				all = append(all, Consequence{Kind: kind, Saga: s.ID, Dest: t.Dest, Dependency: dependency})
 			}
@@ -68,10 +69,10 @@ func prospectOf(a, forecast *Aggregate, id ID, dest string) prospect {
 }
 
 // compareProspects returns the fields of a step's Consequence. The kind is zero if there is none.
-func compareProspects(before, after prospect) (kind ConsequenceKind, dependency string) {
+func (a *Aggregate) compareProspects(before, after prospect) (kind ConsequenceKind, dependency string) {
 	wasStuck := before.later.State == Waiting || before.later.lacksBasis()
 	isRetriedWithoutCreate := before.now.isParkedWithoutCreate() && after.now.State != Parked
-	wasOwed := before.saga.OutlivesCreate || before.saga.isPivotEvent() && before.now.isPivot()
+	wasOwed := before.saga.OutlivesCreate || a.Policy.IsPivotEvent(before.saga) && before.now.isPivot()
 	switch {
 	case before.now.State.Terminal() && before.now.State == after.now.State:
 		return 0, ""

@@ -150,7 +150,7 @@ func (a *Aggregate) CompareCancelTime(limit int64, writtenAt Instant) {
 // werePivotsDelayedAt reports whether the scope has a pivot that was not yet due at the time of a
 // cancel, and none that may have come before that cancel.
 func (a *Aggregate) werePivotsDelayedAt(scope []*Saga, limit int64, at Instant) bool {
-	if slices.ContainsFunc(scope, func(s *Saga) bool { return a.Policy.StopsCancel(s) && s.precedesCancel(limit) }) {
+	if slices.ContainsFunc(scope, func(s *Saga) bool { return a.Policy.IsPivotEvent(s) && s.precedesCancel(limit) }) {
 		return false
 	}
 	sagas := forward(scope)

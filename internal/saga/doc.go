@@ -101,7 +101,7 @@
 //	                                                       Step.RedoneAt                replay.go
 //
 //	Conflicts        A callback contradicts a final        Step.Conflict                conflict.go
-//	                 result, or a call in doubt is         Step.LeftPending
+//	                 result, or a call in doubt is         Step.LeftRequest
 //	                 completed manually.
 //
 //	Lost history     A failover or a restore has lost      Saga.LostFrom, LostUntil     lost_history.go

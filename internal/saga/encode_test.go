@@ -180,7 +180,7 @@ const (
 // encodeDecisions omits what has no effect within the bounds.
 func (w *world) encodeDecisions(t *saga.Step) byte {
 	return bit(t.SetAside, 0) | bit(t.GivenUp, 1) | bit(t.EffectRemains, 2) | bit(t.SentAnyway && t.Epoch == 0, 3) |
-		bit(t.UndoneByRedo, 4) | bit(t.CompletedManually && (w.b.reversals || w.b.moves), 5) | bit(t.LeftPending, 6) |
+		bit(t.UndoneByRedo, 4) | bit(t.CompletedManually && (w.b.reversals || w.b.moves), 5) | bit(t.LeftRequest, 6) |
 		bit(t.EffectCertain && w.b.spansEvents, 7)
 }
 
@@ -191,7 +191,7 @@ func decodeDecisions(in byte, t *saga.Step) {
 	t.SentAnyway = in&flagSentAnyway != 0
 	t.UndoneByRedo = in&flagUndoneByRedo != 0
 	t.CompletedManually = in&flagCompletedManually != 0
-	t.LeftPending = in&flagLeftPending != 0
+	t.LeftRequest = in&flagLeftPending != 0
 	t.EffectCertain = in&flagEffectCertain != 0
 }
 

@@ -45,8 +45,9 @@ func (a *Aggregate) SkipStep(env Env, id ID, dest string, dir Direction, reason 
 		// ship before its charge if the packing between them were skipped.
 		return ErrInProgress
 	}
-	wasProtecting := s.protectsLaterEvents()
+	wasProtecting := a.protectsLaterEvents(s)
 	wasPending := t.Pending()
+	wasReopened := s.Reopened()
 	switch {
 	case s.skipDismissesRepeat(t):
 		a.dismissUncompared(s, t)
@@ -61,8 +62,11 @@ func (a *Aggregate) SkipStep(env Env, id ID, dest string, dir Direction, reason 
 	default:
 		a.skipCall(env, s, t, reason)
 	}
-	t.LeftPending = wasPending
-	if wasProtecting && !s.protectsLaterEvents() {
+	t.LeftRequest = wasPending
+	if wasReopened && !s.Reopened() {
+		a.publishRedos(env, s, t)
+	}
+	if wasProtecting && !a.protectsLaterEvents(s) {
 		a.withdrawProtection(s)
 	}
 	a.advance(env)
@@ -113,7 +117,7 @@ func (a *Aggregate) skipCall(env Env, s *Saga, t *Step, reason string) {
 
 // MayHaveLeftEffect reports whether the finished step t may have an effect that Ebb has stopped
 // following, as after an operator has skipped it while it was in doubt or pending.
-func (t *Step) MayHaveLeftEffect() bool { return t.EffectRemains || t.LeftPending }
+func (t *Step) MayHaveLeftEffect() bool { return t.EffectRemains || t.LeftRequest }
 
 // SkipGivesUp reports whether skipping the unfinished step t would leave the saga without a call
 // that it needs. It does not need a notice, an obsolete step, or a step of an extra create that no

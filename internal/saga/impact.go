@@ -57,7 +57,7 @@ const ReasonDecisionRequired = "past its pivot: requires an operator decision"
 const (
 	notUndone       = "any effect remains and will not be undone"
 	undoRejected    = "the undo was rejected; retry it or complete it manually"
-	checkOwnRequest = "Ebb's own request may take effect too; check it, cancel or reverse it, and then dismiss the conflict"
+	checkOwnRequest = "Ebb's own request may have taken effect too, or still may; check it, and then dismiss the conflict"
 )
 
 // ApplyWithImpact calls transition, which must change only a, and returns its impact. To preview a

@@ -114,7 +114,7 @@ func (a *Aggregate) createSaga(env Env, ev Event, plan []Planned, expectBy Insta
 	fate := a.fateOf(s, a.createOf(s))
 	isCanceled := a.isCanceledOnArrival(s)
 	switch {
-	case isCanceled && !s.isPivotEvent():
+	case isCanceled && !a.Policy.IsPivotEvent(s):
 		s.CancelLimit = a.CancelLimit
 		a.dropOnArrival(env, s, "", "canceled before the event was consumed")
 	case isCanceled, fate == fateParked:

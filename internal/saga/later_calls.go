@@ -1,6 +1,7 @@
 package saga
 
 import (
+	"errors"
 	"slices"
 	"strings"
 )
@@ -10,12 +11,16 @@ import (
 // provider that has lost it would bring it back, and so would redoing it.
 //
 // A resend or a redo therefore parks with ReasonLaterCalls before its first request or lookup, if a
-// later event has made a required call. An operator says whether the order still needs the call:
-// Retry goes on, and SkipStep leaves the earlier success as it is. A notice is never asked about
-// (T6).
+// later event has a required call. That includes one which it has yet to make, because the event may
+// name an ID that the repeated call replaces. An operator says whether the order still needs the
+// call: Retry goes on, and SkipStep leaves the earlier success as it is. A notice is never asked
+// about (T6).
 //
-// The required calls that later events have yet to make must not slip past the question. They wait
-// for a resend. For a redo they count as made, because their events may name the ID that it replaces.
+// The required calls of events that arrive meanwhile must not slip past the question, so they wait
+// for a resend.
+
+// ErrStillNeeded is returned for a finding about a step that [Step.AsksIfStillNeeded].
+var ErrStillNeeded = errors.New("first say whether the order still needs the call: retry the step if it does, or else skip it")
 
 // AsksIfStillNeeded reports whether t is a resend, or the undo of a redo, that has sent nothing and
 // waits for an operator to say whether the order still needs its call.
@@ -24,16 +29,16 @@ func (t *Step) AsksIfStillNeeded() bool {
 	return t.State == Parked && t.Code == ReasonLaterCalls && hasSentNothing
 }
 
-// laterCalls returns the destinations of the required calls that count, among those of the events
-// after s.
-func (a *Aggregate) laterCalls(s *Saga, counts func(*Saga, *Step) bool) []string {
+// laterCalls returns the destinations of the required calls that the events after s have made or
+// will make.
+func (a *Aggregate) laterCalls(s *Saga) []string {
 	var names []string
 	for _, later := range a.Sagas {
 		if !before(s, later) {
 			continue
 		}
 		for _, t := range later.Steps {
-			if t.isRequired() && counts(later, t) && !slices.Contains(names, t.Dest) {
+			if t.isRequired() && later.hasMadeOrWillMake(t) && !slices.Contains(names, t.Dest) {
 				names = append(names, t.Dest)
 			}
 		}
@@ -41,15 +46,11 @@ func (a *Aggregate) laterCalls(s *Saga, counts func(*Saga, *Step) bool) []string
 	return names
 }
 
-// hasMade reports whether the saga has made the call of do step t, or may have, and has not taken it
-// back.
-func (s *Saga) hasMade(t *Step) bool {
+// hasMadeOrWillMake reports whether do step t is unfinished, or its call may be in effect.
+func (s *Saga) hasMadeOrWillMake(t *Step) bool {
 	isInEffect := t.Seq != 0 && !s.Undone(t)
-	return isInEffect || t.mayTakeEffect() || t.MayHaveLeftEffect() || s.isBeingRedone(t)
+	return !t.State.Terminal() || isInEffect || t.InDoubt() || t.MayHaveLeftEffect() || s.isBeingRedone(t)
 }
-
-// hasMadeOrWillMake is like hasMade, but also counts a call that is unfinished.
-func (s *Saga) hasMadeOrWillMake(t *Step) bool { return s.hasMade(t) || !t.State.Terminal() }
 
 // parkForLaterCalls parks a resend, or the undo of a redo, because of the calls to some destinations.
 func (t *Step) parkForLaterCalls(dests []string) {

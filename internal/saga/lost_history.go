@@ -250,7 +250,7 @@ func (a *Aggregate) requiredCreate(s *Saga, t *Step) *Saga {
 		return nil
 	case s.Kind != Change, s.OutlivesCreate, !s.hasRequiredCall():
 		return nil
-	case !slices.Contains(beforePivotEvent(a.lifecycleOf(s)), s):
+	case !slices.Contains(a.beforePivotEvent(a.lifecycleOf(s)), s):
 		return nil
 	}
 	return create

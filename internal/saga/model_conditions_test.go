@@ -314,3 +314,21 @@ func TestT2_DeploymentsKeepWaitingCalls(t *testing.T) {
 		})
 	}
 }
+
+// A shipment has outlived its create, so an operator retries its captures at both providers.
+func TestT2_ChoiceDecidesCallsThatMayBeOwed(t *testing.T) {
+	t.Parallel()
+	env := saga.Env{Now: early}
+	rules := &saga.Rules{ParkRejections: true, MaxAttempts: noLimit}
+	for dest, want := range map[string]saga.Verdict{"A": saga.VerdictCall, "B": saga.VerdictNoCall} {
+		step := &saga.Step{Dest: dest, Dir: saga.Do, State: saga.Ready, SpecVersion: 1, Rules: rules, SentByOperator: true}
+		shipment := &saga.Saga{ID: eventID(1), Kind: saga.Change, State: saga.Running, OutlivesCreate: true, Steps: []*saga.Step{step}}
+		a := &saga.Aggregate{Sagas: []*saga.Saga{shipment}}
+		versions := []saga.TestedVersion{
+			{Dest: dest, Version: 1, Rules: rules, Verdict: firstCharges[dest]},
+			{Dest: dest, Version: 2, Rules: rules, Verdict: secondCharges[dest], Choice: saga.OldConditions},
+		}
+		require.True(t, a.FollowConditions(env, shipment.ID, dest, saga.ConditionHistory{Versions: versions, Registered: 2}))
+		require.Equal(t, want, versions[step.SpecVersion-1].Verdict, dest)
+	}
+}

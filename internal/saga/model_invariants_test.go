@@ -363,7 +363,7 @@ func (w *world) checkScope(stands func(*saga.Saga) bool) {
 			compensatedCreate = false // a new create starts afresh
 			shipped = false
 		}
-		shipped = shipped || (isPivotEvent(s) || s.Kind == saga.ExtraCreate && w.canceled) && isForward(s)
+		shipped = shipped || (w.isPivotEvent(s) || s.Kind == saga.ExtraCreate && w.canceled) && isForward(s)
 		switch {
 		case w.cancels(s) && stands(s):
 			w.checkProtected(s)

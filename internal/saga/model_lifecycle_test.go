@@ -69,15 +69,15 @@ func (w *world) hasPivotEvent(e int, below int64) bool {
 	first, end := w.cancelScopeOf(e)
 	for x := first; x < end && version(x) < below; x++ {
 		s := w.saga(x)
-		if s != nil && (isPivotEvent(s) || w.isLaterPivotEvent(s)) {
+		if s != nil && w.isPivotEvent(s) {
 			return true
 		}
 	}
 	return false
 }
 
-func isPivotEvent(s *saga.Saga) bool {
-	return s.Kind != saga.Repeat && hasPivot(s, func(t *saga.Step) bool { return t.Rules.PivotEvent })
+func (w *world) isPivotEvent(s *saga.Saga) bool {
+	return w.isLaterPivotEvent(s) || s.Kind != saga.Repeat && hasPivot(s, func(t *saga.Step) bool { return t.Rules.PivotEvent })
 }
 
 // isLaterPivotEvent reports whether a file that was added after the event of s makes it a pivot event.
@@ -326,7 +326,7 @@ func (w *world) checkPivotEvent(m action, s *saga.Saga) {
 // checkShipmentNotDropped checks that a pivot event is compensated only by a cancel, an operator or its own rejection,
 // and never merely along with its create.
 func (w *world) checkShipmentNotDropped(s *saga.Saga) {
-	if isPivotEvent(s) && !isForward(s) && w.compensations == 0 && s.CancelLimit == 0 && !w.rejected(s) {
+	if w.isPivotEvent(s) && !isForward(s) && w.compensations == 0 && s.CancelLimit == 0 && !w.rejected(s) {
 		w.violate("pivot event e%d was compensated without a decision", eventIndex(s)+1)
 	}
 }

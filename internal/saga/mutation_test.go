@@ -172,7 +172,7 @@ func mutations() []mutation {
 			{"pivot.go", "return s.Kind != Repeat", "$0 && (!MUTATED || s.isForward())"},
 		}},
 		{"a restored cancel ignores a pivot event", checkout(pivotEvent, free, loss), []edit{
-			{"restore.go", "if a.Policy.StopsCancel(e)", "$0 && !MUTATED"},
+			{"restore.go", "if a.Policy.IsPivotEvent(e)", "$0 && !MUTATED"},
 		}},
 		{"a cancel ignores a pivot that was added later", checkout(pivotAddedLater(capture)), []edit{
 			{"pivot.go", "t.Dir == Do && t.Rules.IsPivot()", "$0 && (t.Rules.Pivot || !MUTATED)"},
@@ -184,7 +184,7 @@ func mutations() []mutation {
 			{"lifecycle.go", "return t.isNamed(other.Dest)", "if MUTATED { return t.Dest == other.Dest }\n $0"},
 		}},
 		{"a pivot event fails with its create", checkout(pivotEvent, cancelAt(0)), []edit{
-			{"outlive_create.go", "if s.isPivotEvent()", "$0 && !MUTATED"},
+			{"outlive_create.go", "if a.Policy.IsPivotEvent(s)", "$0 && !MUTATED"},
 		}},
 		{"events outlive the pivot event that protected them", returned(pivotEvent, compensations(1)), []edit{
 			{"compensate.go", "if s.OutlivesCreate", "$0 && !MUTATED"},

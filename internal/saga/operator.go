@@ -33,7 +33,7 @@ var (
 	// dependents, have not finished.
 	ErrOutOfOrder = errors.New("preceding steps have not finished")
 	// ErrNotInDoubt is returned by ResolveNotHappened and ResolveRejected for a step that is known
-	// not to have taken effect. ResolveHappened also returns it if [Step.AsksIfStillNeeded] is true.
+	// not to have taken effect.
 	ErrNotInDoubt = errors.New("step is not in doubt")
 	// ErrDebt is returned by Compensate for a later event with a call that is owed. The order would
 	// stand, and nothing would show that the call is missing.
@@ -129,7 +129,7 @@ func (a *Aggregate) ResolveHappened(env Env, id ID, dest string, dir Direction, 
 		return ErrNoStep
 	}
 	if t.AsksIfStillNeeded() {
-		return ErrNotInDoubt
+		return ErrStillNeeded
 	}
 	if err := a.resolveHappened(env, s, t, undoMode, "an operator confirmed that it took effect"); err != nil {
 		return err
@@ -151,6 +151,9 @@ func (a *Aggregate) ResolveManually(env Env, id ID, dest string, dir Direction, 
 		return ErrNoStep
 	}
 
+	if t.AsksIfStillNeeded() {
+		return ErrStillNeeded
+	}
 	if dir == Do && a.mayBuildOnRedo(s, t) {
 		return ErrBeingRedone
 	}
@@ -170,7 +173,7 @@ func (a *Aggregate) ResolveManually(env Env, id ID, dest string, dir Direction, 
 	}
 	t.CompletedManually = true
 	if leavesOwnRequest {
-		t.LeftPending = true
+		t.LeftRequest = true
 		t.Conflict = ConflictOpen
 	}
 	a.advance(env)
@@ -207,18 +210,21 @@ func (a *Aggregate) ResolveNotHappened(env Env, id ID, dest string, dir Directio
 	// or says that its pending request can no longer succeed.
 	if dir == Do && t.EffectRemains {
 		t.clearRemainingEffect()
-		t.LeftPending = false
+		t.LeftRequest = false
 		a.republish(env, s)
 		return nil
 	}
-	if t.State == Skipped && t.LeftPending && t.Conflict != ConflictOpen {
-		t.LeftPending = false
+	if t.State == Skipped && t.LeftRequest && t.Conflict != ConflictOpen {
+		t.LeftRequest = false
 		return nil
 	}
 	if !t.isIdle() {
 		return ErrInProgress
 	}
-	if !t.InDoubt() || t.AsksIfStillNeeded() {
+	if t.AsksIfStillNeeded() {
+		return ErrStillNeeded
+	}
+	if !t.InDoubt() {
 		return ErrNotInDoubt
 	}
 
@@ -355,7 +361,7 @@ func (a *Aggregate) undoneByOperator(scope []*Saga) []*Saga {
 	if slices.ContainsFunc(later, (*Saga).hasRunPivot) {
 		return later
 	}
-	undone := beforePivotEvent(later)
+	undone := a.beforePivotEvent(later)
 	basis := slices.Concat(scope[:1], undone)
 	for _, owed := range later[len(undone):] {
 		if a.mustBeUndoneBefore(owed, basis) {
@@ -421,7 +427,9 @@ func (a *Aggregate) ResolveRejected(env Env, id ID, dest string, dir Direction, 
 		return ErrNoStep
 	case !t.isIdle():
 		return ErrInProgress
-	case !t.InDoubt() && t.Response.Kind == 0, t.AsksIfStillNeeded():
+	case t.AsksIfStillNeeded():
+		return ErrStillNeeded
+	case !t.InDoubt() && t.Response.Kind == 0:
 		return ErrNotInDoubt
 	case t.Conflict == ConflictOpen:
 		return ErrOpenConflict

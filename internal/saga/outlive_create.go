@@ -83,7 +83,7 @@ func (a *Aggregate) fateOf(s, create *Saga) fate {
 	}
 
 	// The create is undone, but this event cannot be: for example, the parcel has left.
-	if s.isPivotEvent() || s.pastPivot() {
+	if a.Policy.IsPivotEvent(s) || s.pastPivot() {
 		return fateParked
 	}
 
@@ -94,7 +94,7 @@ func (a *Aggregate) fateOf(s, create *Saga) fate {
 
 	// The events after either of those build on it, and no longer on the create.
 	for _, earlier := range a.lifecycleOf(s) {
-		if before(earlier, s) && earlier.protectsLaterEvents() {
+		if before(earlier, s) && a.protectsLaterEvents(earlier) {
 			return fateProtected
 		}
 	}
@@ -127,14 +127,14 @@ func (s *Saga) isMeantToFollowCancelOf(create *Saga) bool {
 
 // protectsLaterEvents reports whether s has outlived its create, and later events may build on it
 // instead. That is true of a pivot event or an extra create, until an operator gives it up.
-func (s *Saga) protectsLaterEvents() bool {
+func (a *Aggregate) protectsLaterEvents(s *Saga) bool {
 	switch {
 	case !s.OutlivesCreate || !s.isForward():
 		return false
 	case s.Kind == ExtraCreate:
 		return slices.ContainsFunc(s.Steps, func(t *Step) bool { return t.State != Skipped })
 	}
-	return s.isPivotEvent() && !slices.ContainsFunc(s.Steps, func(t *Step) bool { return t.isPivot() && t.State == Skipped })
+	return a.Policy.IsPivotEvent(s) && !slices.ContainsFunc(s.Steps, func(t *Step) bool { return t.isPivot() && t.State == Skipped })
 }
 
 // withdrawProtection makes advance decide again about the sagas that s has protected until now.
@@ -144,7 +144,7 @@ func (s *Saga) protectsLaterEvents() bool {
 // must not be sent unasked once the capture has been given up.
 func (a *Aggregate) withdrawProtection(s *Saga) {
 	for _, later := range forward(a.lifecycleOf(s)) {
-		if !before(s, later) || later.isPivotEvent() {
+		if !before(s, later) || a.Policy.IsPivotEvent(later) {
 			continue
 		}
 		if !s.isForward() || !later.hasStarted() {

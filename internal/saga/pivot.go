@@ -35,7 +35,7 @@ import (
 // compensates the saga.
 //
 // A pivot that is added to the files also protects the orders that are already past it, because
-// their parcels have left just the same. See [Rules.IsPivot] and [Policy.StopsCancel].
+// their parcels have left just the same. See [Rules.IsPivot] and [Policy.IsPivotEvent].
 
 // IsPivot reports whether a call with these rules is a pivot, by its own version or by the latest
 // one. Only its own version decides what the call waits for.
@@ -49,16 +49,14 @@ func (s *Saga) pastPivot() bool {
 	return slices.ContainsFunc(s.Steps, func(t *Step) bool { return t.isPivot() && t.Seq != 0 })
 }
 
-// isPivotEvent reports whether the saga's event is a point of no return. The state of the saga and
-// its steps does not matter: a parcel has left even if its capture was skipped or rejected.
-func (s *Saga) isPivotEvent() bool {
+// IsPivotEvent reports whether the event of s is a point of no return, by the versions of its steps
+// or by the latest files. The state of the saga and its steps does not matter: a parcel has left even
+// if its capture was skipped or rejected.
+func (p Policy) IsPivotEvent(s *Saga) bool {
+	if s.Kind == Change && slices.Contains(p.PivotEvents, s.EventType) {
+		return true
+	}
 	return s.Kind != Repeat && slices.ContainsFunc(s.Steps, func(t *Step) bool { return t.isPivot() && t.Rules.PivotEvent })
-}
-
-// StopsCancel reports whether the event of s is a point of no return for a cancel, by the versions
-// of its steps or by the latest files. The saga needs no step for the file that says so.
-func (p Policy) StopsCancel(s *Saga) bool {
-	return s.isPivotEvent() || s.Kind == Change && slices.Contains(p.PivotEvents, s.EventType)
 }
 
 // isLifecyclePastPivot reports whether a pivot protects the lifecycle of s. A cancel that is
@@ -74,7 +72,7 @@ func (a *Aggregate) isLifecyclePastPivot(s *Saga) bool {
 			scope = append(scope, extra)
 		}
 	}
-	return slices.ContainsFunc(scope, a.Policy.StopsCancel) || slices.ContainsFunc(forward(scope), (*Saga).pastPivot)
+	return slices.ContainsFunc(scope, a.Policy.IsPivotEvent) || slices.ContainsFunc(forward(scope), (*Saga).pastPivot)
 }
 
 // meetsPivot reports whether a pivot has a say in the cancel of the covered sagas.
@@ -147,8 +145,8 @@ func (s *Saga) hasRunPivot() bool {
 
 // beforePivotEvent returns the sagas that precede the first pivot event, or all of them if there is
 // none.
-func beforePivotEvent(sagas []*Saga) []*Saga {
-	first := slices.IndexFunc(sagas, (*Saga).isPivotEvent)
+func (a *Aggregate) beforePivotEvent(sagas []*Saga) []*Saga {
+	first := slices.IndexFunc(sagas, a.Policy.IsPivotEvent)
 	if first < 0 {
 		return sagas
 	}

@@ -67,6 +67,19 @@ func (s *Saga) dateRedos(env Env) {
 	}
 }
 
+// publishRedos publishes the outcome of the saga's redos, if it has any, now that its last unfinished
+// step has been skipped.
+func (a *Aggregate) publishRedos(env Env, s *Saga, skipped *Step) {
+	hasRedo := slices.ContainsFunc(s.Steps, func(t *Step) bool { return t.RedoneAt != 0 })
+	if !hasRedo {
+		return
+	}
+	s.dateRedos(env)
+	if !skipped.GivenUp { // giving up has published it
+		a.republish(env, s)
+	}
+}
+
 // parkIfWrittenDuringRedo parks those of the new steps of s that are required, if the service may
 // have written ev without the outcome of an earlier event's redo.
 func (a *Aggregate) parkIfWrittenDuringRedo(ev Event, s *Saga, steps ...*Step) {

@@ -126,6 +126,23 @@ func TestRedo_OutcomeWaitsForOtherSteps(t *testing.T) {
 	require.Equal(t, saga.Parked, o.step(1, "B").State)
 }
 
+func TestRedo_OutcomeIsPublishedWhenTheLastStepIsSkipped(t *testing.T) {
+	t.Parallel()
+	o := newLabeled(t, labelRules)
+	o.startRedo()
+	require.NoError(t, o.Join(o.env, saga.Event{ID: eventID(0)}, saga.Planned{Dest: "D", SpecVersion: 1, Rules: &noticeRules}))
+	o.finishRedo()
+	o.env.Now = o.env.Now.Add(time.Hour)
+	o.TakeEmissions()
+
+	require.NoError(t, o.SkipStep(o.env, eventID(0), "D", saga.Do, "not needed"))
+	published := o.TakeEmissions()
+	require.Len(t, published, 1)
+	require.Equal(t, saga.SagaCompleted, published[0].Kind)
+	o.edit(o.env.Now)
+	require.Equal(t, saga.Parked, o.step(1, "B").State)
+}
+
 // A recovery stores the events of the lost period before it learns of the redo.
 func TestRedo_RestoredRedoParksLaterEvents(t *testing.T) {
 	t.Parallel()
@@ -170,7 +187,7 @@ func TestRedo_AsksIfALaterEventHasACallToMake(t *testing.T) {
 	require.True(t, undo.AsksIfStillNeeded())
 	require.Equal(t, "B", undo.CodeArg)
 
-	require.ErrorIs(t, o.ResolveHappened(o.env, eventID(0), "A", saga.Undo, 0), saga.ErrNotInDoubt, "it was never sent")
+	require.ErrorIs(t, o.ResolveHappened(o.env, eventID(0), "A", saga.Undo, 0), saga.ErrStillNeeded, "it was never sent")
 
 	dropped := o.Clone()
 	require.NoError(t, dropped.SkipStep(o.env, eventID(0), "A", saga.Undo, "the edit voids it"))
@@ -202,8 +219,8 @@ func TestResend_AsksWhetherTheOrderStillNeedsTheCall(t *testing.T) {
 			label := o.step(0, "A")
 			require.True(t, label.AsksIfStillNeeded())
 			require.Equal(t, "B", label.CodeArg)
-			require.ErrorIs(t, o.ResolveNotHappened(o.env, id, "A", saga.Do), saga.ErrNotInDoubt, "that is another question")
-			require.ErrorIs(t, o.ResolveRejected(o.env, id, "A", saga.Do, ""), saga.ErrNotInDoubt)
+			require.ErrorIs(t, o.ResolveNotHappened(o.env, id, "A", saga.Do), saga.ErrStillNeeded, "that is another question")
+			require.ErrorIs(t, o.ResolveRejected(o.env, id, "A", saga.Do, ""), saga.ErrStillNeeded)
 
 			skipped := o.Clone()
 			require.NoError(t, skipped.SkipStep(o.env, id, "A", saga.Do, "it was voided"))
@@ -228,6 +245,9 @@ func TestResend_PrecedesTheCallsThatLaterEventsHaveYetToMake(t *testing.T) {
 	o.edit(o.env.Now)
 	o.succeed(1, "C", saga.Do)
 	require.NoError(t, o.Resend(o.env, eventID(0), "A", saga.Do))
+	require.True(t, o.step(0, "A").AsksIfStillNeeded(), "the edit may name the ID that the resend replaces")
+	require.ErrorIs(t, o.ResolveManually(o.env, eventID(0), "A", saga.Do, saga.UndoPinned, "by hand"), saga.ErrStillNeeded)
+	require.NoError(t, o.RetryAndPark(o.env, eventID(0), "A", saga.Do))
 	_, err := o.Claim(o.env, eventID(1), "B", saga.Do, "w", o.env.Now)
 	require.ErrorIs(t, err, saga.ErrNotClaimable)
 

@@ -49,7 +49,7 @@ var (
 // step is then looked up, or resent with the same key. If neither is safe, it is parked; see
 // [Step.AwaitsConfirmation]. It keeps its position in the completion order, and its undo request is
 // rendered from the new response. A rejection parks it, and compensation then undoes the earlier
-// success. An undo step can be resent only after its saga is compensated. If a later event has made
+// success. An undo step can be resent only after its saga is compensated. If a later event has
 // a required call, a do step first parks; see [Step.AsksIfStillNeeded].
 //
 // Resend also sends a notice that ran out of retries. It may then return ErrAlreadyCompensated or
@@ -69,7 +69,7 @@ func (a *Aggregate) Resend(env Env, id ID, dest string, dir Direction) error {
 	}
 	t.reopen(env)
 	t.Doubt = SuccessInDoubt
-	if later := a.laterCalls(s, (*Saga).hasMade); t.isRequired() && len(later) > 0 {
+	if later := a.laterCalls(s); t.isRequired() && len(later) > 0 {
 		t.parkForLaterCalls(later)
 	} else {
 		t.startResend(env)
@@ -147,7 +147,7 @@ func (a *Aggregate) Redo(env Env, id ID, p Planned) error {
 	}
 	u := s.createUndo(&done)
 	s.markNewUndoInDoubt(u, t)
-	switch later := a.laterCalls(s, (*Saga).hasMadeOrWillMake); {
+	switch later := a.laterCalls(s); {
 	case t.UndoMode == UndoNone:
 		u.finish(Succeeded, "undo: none")
 	case len(later) > 0:

@@ -133,7 +133,7 @@ func (a *Aggregate) restoreCancel(env Env, p PublishedCancel) {
 	for _, s := range covered {
 		metPivot := s.PivotCancelLimit >= p.Limit
 		for _, e := range a.cancelScopeOf(s) {
-			if a.Policy.StopsCancel(e) && (e.Version < p.Limit || metPivot) {
+			if a.Policy.IsPivotEvent(e) && (e.Version < p.Limit || metPivot) {
 				return
 			}
 		}

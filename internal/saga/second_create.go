@@ -143,7 +143,7 @@ func (a *Aggregate) blockBehindOvertakingCreate() {
 func (a *Aggregate) promoteExtraCreate(env Env) (changed bool) {
 	for _, s := range a.Sagas {
 		// It must have outlived the previous create, and no cancel may follow it.
-		if s.Kind != ExtraCreate || !s.protectsLaterEvents() || s.precedesCancel(a.CancelLimit) {
+		if s.Kind != ExtraCreate || !a.protectsLaterEvents(s) || s.precedesCancel(a.CancelLimit) {
 			continue
 		}
 		// Only an operator can tell that it is a new order, and says so by retrying or recording a

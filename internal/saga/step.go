@@ -145,10 +145,9 @@ type Step struct {
 	// Conflict is set if a delivered result has contradicted the step's final result, or may yet do
 	// so.
 	Conflict Conflict
-	// LeftPending marks a step that an operator has skipped or completed manually while its own
-	// request was pending. That request may still succeed. It also marks a step that was completed
-	// manually while its request was in doubt.
-	LeftPending bool
+	// LeftRequest marks a step whose own request may take effect although an operator has ended it.
+	// It was skipped while pending, or completed manually while pending or in doubt.
+	LeftRequest bool
 
 	// Lost history.
 
@@ -173,7 +172,7 @@ func (t *Step) moveTo(state StepState) {
 	t.EffectRemains = false
 	t.EffectCertain = false
 	t.UndoneByRedo = false
-	t.LeftPending = false
+	t.LeftRequest = false
 }
 
 // finish moves the step to a terminal state.

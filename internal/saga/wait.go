@@ -96,7 +96,7 @@ func (a *Aggregate) yieldOwedCalls(s *Saga, t *Step, yield func(Wait) bool) bool
 		return true
 	}
 	for _, e := range a.lifecycleOf(s) {
-		isProtector := before(e, s) && e.protectsLaterEvents()
+		isProtector := before(e, s) && a.protectsLaterEvents(e)
 		for _, owed := range e.Steps {
 			protects := isProtector && owed.isRequired() && !owed.State.Terminal()
 			precedesNotice := e == s && owed.isParkedWithoutCreate() && !s.isNeededForRequiredCall(t)

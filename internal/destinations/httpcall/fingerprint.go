@@ -83,6 +83,7 @@ func credentialOf(live *config.Connection) []string {
 	switch {
 	case live.OAuth2 != nil:
 		values = []string{live.OAuth2.ClientID, live.OAuth2.ClientSecret}
+	case live.AWS != nil && live.AWS.SessionToken != "": // each renewal has another access key
 	case live.AWS != nil:
 		values = []string{live.AWS.AccessKeyID}
 	case live.Value != "":

@@ -333,7 +333,7 @@ func TestResolve_ReportsStepsThatWereResolvedMeanwhile(t *testing.T) {
 	require.Equal(t, resolve.ErrUnconfirmed.Error(), unconfirmed.Steps[0].Reason)
 	manual.WithoutResponse = true
 	plan := b.preview(Selection{Action: Resolve, Filter: inspect.Filter{Destination: "billing"}, Resolution: manual})
-	require.Contains(t, fmt.Sprint(plan), "Ebb's own request may take effect too")
+	require.Contains(t, fmt.Sprint(plan), "Ebb's own request may have taken effect too")
 	require.NoError(t, b.store.Operator.Skip(t.Context(), eventID(2), "billing", saga.Do, by))
 
 	o := b.finish(plan)

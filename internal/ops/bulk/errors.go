@@ -30,7 +30,7 @@ var rejections = []error{
 	saga.ErrReplayOutOfOrder, sagastore.ErrAmbiguousID, sagastore.ErrUnverifiable,
 	saga.ErrRedoWithoutUndo, saga.ErrBeingRedone, saga.ErrCallMoved,
 	saga.ErrConditionChanged, sagastore.ErrConditionsChosen,
-	saga.ErrEffectUnknown, ErrBlocked, ErrEmptyPlan, ErrState, ErrStale, ErrChanged,
+	saga.ErrStillNeeded, saga.ErrEffectUnknown, ErrBlocked, ErrEmptyPlan, ErrState, ErrStale, ErrChanged,
 }
 
 func isAnyOf(err error, targets ...error) bool {

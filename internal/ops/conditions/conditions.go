@@ -92,15 +92,16 @@ func Describe(ctx context.Context, store *sagastore.Store, name string, version 
 	if err != nil {
 		return Deployment{}, err
 	}
-	if !slices.ContainsFunc(d.Changes, func(c Change) bool { return len(c.Old) > 0 && len(c.New) > 0 }) {
-		return Deployment{}, fmt.Errorf("%w with version %d of %s", ErrUnchanged, version, name)
-	}
 	choices, err := store.Registry.ConditionChoices(ctx)
 	if err != nil {
 		return Deployment{}, err
 	}
 	if choice := choices.For(selected); choice.Conditions != "" {
 		d.Choice = &choice
+	}
+	replacesConditions := slices.ContainsFunc(d.Changes, func(c Change) bool { return len(c.Old) > 0 && len(c.New) > 0 })
+	if !replacesConditions && d.Choice == nil {
+		return Deployment{}, fmt.Errorf("%w with version %d of %s", ErrUnchanged, version, name)
 	}
 	return d, nil
 }

@@ -141,7 +141,7 @@ func stepActions(a *saga.Aggregate, env saga.Env, s *saga.Saga, t *saga.Step, la
 	if t.CanSendNow() {
 		add(SendNow, resolve(suggest.SendNow), a.Clone().SendNow(env, s.ID, t.Dest))
 	}
-	if t.InDoubt() || t.LeftPending || t.Dir == saga.Do && t.EffectRemains { // otherwise it definitely had no effect
+	if t.InDoubt() || t.LeftRequest || t.Dir == saga.Do && t.EffectRemains { // otherwise it definitely had no effect
 		add(Happened, resolve(suggest.Happened), a.Clone().ResolveHappened(env, s.ID, t.Dest, t.Dir, saga.UndoBroken))
 		after := a.Clone()
 		err = after.ResolveNotHappened(env, s.ID, t.Dest, t.Dir)

@@ -99,7 +99,7 @@ func (w stepWords) describe(action Action) (title, description string) {
 	case Manual:
 		description = "If you did it at " + name + " yourself, Ebb counts it as done and does not send it."
 		if w.step.HasUnsettledRequest() {
-			description += " Ebb's own request may take effect too, so you must then check it at " + name + " and dismiss the conflict."
+			description += " Ebb's own request may have taken effect too, or still may. Check it at " + name + ", and then dismiss the conflict."
 		}
 		return "Record a manual " + noun, description
 	case NotNeeded:

@@ -136,7 +136,7 @@ func withheldUndoNote(sagas []sagastore.SagaView, step sagastore.StepView) strin
 	return names[0] + " is a pivot, so Ebb undoes nothing on its own once that step has succeeded"
 }
 
-func isPivotEvent(v sagastore.SagaView) bool { return v.Aggregate.Policy.StopsCancel(v.Saga) }
+func isPivotEvent(v sagastore.SagaView) bool { return v.Aggregate.Policy.IsPivotEvent(v.Saga) }
 
 // deadlineNote says what happens if the result of the deciding step is overdue, or returns "".
 func deadlineNote(sagas []sagastore.SagaView, step sagastore.StepView) string {

@@ -15,7 +15,7 @@ import (
 // wasSkippedWhilePending reports whether a step was skipped although its request may still succeed.
 // Once a success has been delivered, the step has a conflict instead.
 func wasSkippedWhilePending(t *saga.Step) bool {
-	return t.State == saga.Skipped && t.LeftPending && t.Conflict != saga.ConflictOpen
+	return t.State == saga.Skipped && t.LeftRequest && t.Conflict != saga.ConflictOpen
 }
 
 // hasResultToRecord reports whether a step was skipped while pending, and its success would still

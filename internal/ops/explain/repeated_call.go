@@ -117,7 +117,7 @@ func (x *explainer) writtenDuringRedoAdvice(t sagastore.StepView) suggest.Fix {
 func repeatedCallGroupAnswers(t *saga.Step, group suggest.Steps) []suggest.Answer {
 	if t.Code == saga.ReasonWrittenDuringRedo { // an event is sent to all of its destinations
 		all := suggest.Steps{Code: group.Code}
-		return []suggest.Answer{suggest.RetryAll(all).If("no event that was written during a redo does")}
+		return []suggest.Answer{suggest.RetryAll(all).If("none of these events names an old ID")}
 	}
 	return []suggest.Answer{
 		suggest.ResolveAll(group, suggest.Skip).If("none of them is needed"),

@@ -27,7 +27,7 @@ var (
 	// Request.WithoutResponse is not set.
 	ErrUnconfirmed = errors.New("nothing was changed: the undo request needs the destination's response, which is missing or unusable")
 	// ErrNotSuccess means that Request.Response contradicts the action.
-	ErrNotSuccess = errors.New("nothing was changed: by the result rules, the response is not a success")
+	ErrNotSuccess = errors.New("by the result rules, the response is not a success")
 )
 
 // Request is an operator's decision.

@@ -55,7 +55,7 @@ var stepColumns = columnList[saga.Step]{
 	column("effect_certain", asBool, func(t *saga.Step) *bool { return &t.EffectCertain }),
 	column("sent_anyway", asBool, func(t *saga.Step) *bool { return &t.SentAnyway }),
 	column("undone_by_redo", asBool, func(t *saga.Step) *bool { return &t.UndoneByRedo }),
-	column("left_pending", asBool, func(t *saga.Step) *bool { return &t.LeftPending }),
+	column("left_pending", asBool, func(t *saga.Step) *bool { return &t.LeftRequest }),
 	column("sent_after_loss", asBool, func(t *saga.Step) *bool { return &t.SentAfterLoss }),
 	column("address", asName, func(t *saga.Step) *string { return &t.Address }),
 	column("address_changed", asBool, func(t *saga.Step) *bool { return &t.AddressChanged }),
