@@ -249,7 +249,7 @@ func TestJobs_ApplyTheCheckedFilesBeforeAnyPodChanges(t *testing.T) {
 		"migrate":            "pre-install,pre-upgrade 1",
 		"check-sources":      "pre-install,pre-upgrade,pre-rollback 2",
 		"check-destinations": "pre-install,pre-upgrade,pre-rollback 2",
-		"apply":              "pre-install,pre-upgrade,pre-rollback 3",
+		"apply":              "pre-install,pre-upgrade 3",
 		"verify":             "post-install,post-upgrade,post-rollback 0",
 	}, hooks)
 

@@ -40,18 +40,21 @@
     ) }}
   {{- end }}
 
-  {{- /* A program may write events that need the new files, so no pod is replaced before they are in effect. */}}
+  {{- /*
+  A program may write events that need the new files, so no pod is replaced before they are in effect. For the same
+  reason, a rollback replaces the pods first, and leaves it to the Job "verify" to apply the old files.
+  */}}
   {{- $apply := list "apply" (print "--partitions=" .Values.partitions) (print "--by=Helm release " .Release.Name) }}
   {{- include "ebb.job" (merge (dict
     "component" "apply"
     "args" $apply
     "files" "check"
-    "events" $before
+    "events" "pre-install,pre-upgrade"
     "weight" 3
     "retries" 1
   ) $owner) }}
 
-  {{- /* This fails the release if a destination has no consumer or Go handler that is ready. */}}
+  {{- /* This applies the files of a rollback, and fails if a destination has no consumer or Go handler that is ready. */}}
   {{- include "ebb.job" (merge (dict
     "component" "verify"
     "args" (append $apply "--wait=2m")
