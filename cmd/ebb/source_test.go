@@ -218,7 +218,7 @@ func (p *projectTest) checkAddWhileWatched() {
 }
 
 func (p *projectTest) checkUnsetVariables() {
-	echo := string(project.EchoDestination("unset", "example", "example.canceled"))
+	echo := string(project.EchoDestination("unset", "example", "example.canceled")) + "on_rejected: ignore\n"
 	for path, text := range map[string]string{
 		"sources/unset.yaml":   "aggregate: unset\noutbox: {table: public.outbox, database: '${env:UNSET_IN_TESTS}'}",
 		"consumers/unset.yaml": strings.Replace(echo, "http://echo.invalid", `"${env:UNSET_IN_TESTS}"`, 1),
