@@ -26,7 +26,6 @@ type recoverCmd struct {
 	DryRun      bool          `help:"Report what was lost, and look up recent outbox rows in Kafka, without changing anything. Some losses are found only while applying." name:"dry-run" xor:"dry"`
 	Reason      string        `help:"Reason to record in the audit log." placeholder:"TEXT"`
 	Since       time.Time     `help:"Republish events since this time, even if no loss is detected. Applies to Ebb's own database unless --source is set. With --dry-run, also compare the rows of all outboxes since this time. Accepts ${times}." placeholder:"TIME"`
-	Backfill    []string      `help:"Also send the rows written before this source was added, or with --source only those since --since. Unlike ebb source backfill, this asks for no confirmation." placeholder:"SOURCE"`
 	NothingLost bool          `help:"Assert that no commits were lost, as after a planned switchover, so no step is in doubt. Rejected if Kafka shows otherwise." xor:"loss"`
 	AcceptLoss  bool          `help:"Acknowledge the listed losses and let services resume. Applies to Ebb's own database unless --source is set." xor:"loss,dry"`
 	Takeover    string        `help:"Take Kafka over from the database at this address, which is shut out permanently. Its services will stop. Without this flag, the command prints the address if it needs one. Pass none if no database owns Kafka." placeholder:"ADDRESS" nonempty:""`
@@ -35,7 +34,9 @@ type recoverCmd struct {
 
 	Set map[string]string `help:"Set an option of the connectors that Kafka Connect has lost, as you do with ebb apply." mapsep:"none" placeholder:"OPTION=VALUE" holds:"name"`
 
-	bar *progressBar
+	// backfill lists the sources whose earlier rows are sent. Only `ebb source backfill` sets it.
+	backfill []string
+	bar      *progressBar
 }
 
 func (*recoverCmd) Help() string {
@@ -267,7 +268,7 @@ func (c *recoverCmd) config(e *env, s *service.Session) (cfg recovery.Config, er
 		InFlight: c.InFlight, Takeover: c.Takeover, ImportForeign: c.Foreign != "",
 		Stream: republish.Config{
 			Env: s.Env, Store: s.Store, Decoder: s.Codec, Sources: set, Topics: setup.OwnTopics(c.Namespace, c.partitions(), 0),
-			Since: c.Since, Backfill: c.Backfill, NothingLost: c.NothingLost,
+			Since: c.Since, Backfill: c.backfill, NothingLost: c.NothingLost,
 		},
 	}
 	return cfg, nil

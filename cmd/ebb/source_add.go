@@ -55,7 +55,8 @@ subscribes to its type, or you pass the type to --canceled-by or --ignore.
 Proposes unique_by, which recognizes an event that the service has written twice. Rows cannot prove such a rule, so
 verify each proposal, or choose the rule with --unique-by. An event other than a create or a cancel gets a rule only if its
 rows have an ID for it. Otherwise, it gets a placeholder, which you must replace before the event can lead to a call
-other than a notice.
+other than a notice. A cancel gets a placeholder if there can be several attempts, and its rows name none. The file is then
+written but not applied, and the exit code is 1.
 
 Examples:
 

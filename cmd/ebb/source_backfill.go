@@ -54,7 +54,7 @@ func (c *sourceBackfillCmd) Run(e *env) error {
 	}
 	repair := &recoverCmd{
 		connFlags: c.connFlags, connectFlags: c.connectFlags, slotFlag: c.slotFlag, bar: e.newProgressBar(),
-		Source: c.Name, Since: c.Since, Backfill: []string{c.Name}, DryRun: c.DryRun,
+		Source: c.Name, Since: c.Since, backfill: []string{c.Name}, DryRun: c.DryRun,
 	}
 	stop, err := repair.startInfra(e)
 	if err != nil {
@@ -82,6 +82,8 @@ func (c *sourceBackfillCmd) Run(e *env) error {
 		if err := c.approve(e, plan, summary); err != nil {
 			return err
 		}
+	} else {
+		printWarnings(e.stderr, plan.warnings())
 	}
 	if c.DryRun {
 		return nil
@@ -98,6 +100,18 @@ type backfillPlan struct {
 	DecidedAt time.Time `json:"decidedAt,omitzero"`
 	// Result is nil for --none.
 	Result *recovery.StreamResult `json:"result,omitempty"`
+}
+
+// warnings returns the warning about sending rows that Ebb has not asked about, if it applies.
+func (p backfillPlan) warnings() []string {
+	const risk = "; if your own code has handled a row that is sent now, its calls are made twice"
+	switch {
+	case p.Undecided != "":
+		return nil
+	case p.DecidedAt.IsZero():
+		return []string{"no rows of source " + p.Source + " wait for a decision" + risk}
+	}
+	return []string{"an operator already decided about the earlier rows at " + formatTime(p.DecidedAt) + risk}
 }
 
 // readQuestion returns a plan without a result.
@@ -202,10 +216,7 @@ func printBackfillPlan(w io.Writer, plan backfillPlan) {
 		return
 	}
 	printBackfillResult(w, plan.Result)
-	if !plan.DecidedAt.IsZero() && plan.Result.Backfill.Rows > 0 {
-		printWarnings(w, []string{"an operator decided at " + formatTime(plan.DecidedAt) + " not to send these rows; " +
-			"if your own code has handled them, their calls would be made twice"})
-	}
+	printWarnings(w, plan.warnings())
 }
 
 func printBackfillResult(w io.Writer, s *recovery.StreamResult) {

@@ -2,6 +2,7 @@ package main
 
 import (
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -9,6 +10,7 @@ import (
 
 	"github.com/ebbline/ebb/cmd/internal/project"
 	"github.com/ebbline/ebb/debezium/connector"
+	"github.com/ebbline/ebb/internal/recovery"
 	"github.com/ebbline/ebb/test/testkit"
 )
 
@@ -76,12 +78,13 @@ func TestSourceBackfill_SendsRowsSinceATime(t *testing.T) {
 
 	sent := s.backfill(exitOK, since, "--reason", "started early", "--yes")
 	require.Contains(t, sent, "rows sent: 2,")
+	require.NotContains(t, sent, "are made twice")
 	require.Contains(t, sent, "was restarted from its slot")
 	require.Equal(t, connector.Running, s.stateOf("booking"))
 	require.NotContains(t, s.run(exitOK, "apply", "--sources", s.sources), count)
 	require.NotContains(t, s.run(exitFailed, "status"), "Earlier rows") // no service is running
 	require.Contains(t, s.backfill(exitOK, since, "--reason", "repeated", "--yes"), "rows sent: 0,")
-	require.Regexp(t, `(?s)rows to send: 1,.*would be made twice`, s.backfill(exitOK, "--all", "--dry-run"))
+	require.Regexp(t, `(?s)rows to send: 1,.*are made twice`, s.backfill(exitOK, "--all", "--dry-run"))
 }
 
 func TestSourceBackfill_OffersAllOrNoneWithoutATimeZone(t *testing.T) {
@@ -96,4 +99,14 @@ func TestSourceBackfill_OffersAllOrNoneWithoutATimeZone(t *testing.T) {
 	require.Contains(t, s.backfill(exitOK, "--none", "--reason", "repeated", "--yes"), "no rows wait")
 	require.NotContains(t, s.run(exitFailed, "status"), "Earlier rows")
 	s.run(exitNotFound, "source", "backfill", "trip", "--none", "--dry-run")
+	require.Regexp(t, "already decided .* are made twice", s.backfill(exitOK, "--all", "--reason", "overridden", "--yes"))
+}
+
+// A source from before Ebb counted earlier rows has neither a question nor an answer.
+func TestSourceBackfill_WarnsIfNothingWasAsked(t *testing.T) {
+	t.Parallel()
+	plan := backfillPlan{Source: "booking", Result: &recovery.StreamResult{}}
+	var out strings.Builder
+	printBackfillPlan(&out, plan)
+	require.Regexp(t, "warning: no rows of source booking wait for a decision; .* are made twice", out.String())
 }

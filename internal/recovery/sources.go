@@ -111,7 +111,7 @@ func (c Config) validateSource(ctx context.Context, name string) error {
 	case !c.Stream.Since.IsZero() && (v.Removed || !v.HasStream() || v.Outbox.RowsDeleted()):
 		return fmt.Errorf("%w: --since does not apply to source %s, because it has no rows to republish", ErrInvalid, name)
 	case len(c.Stream.Backfill) > 0 && v.Removed:
-		return fmt.Errorf("%w: --backfill does not apply to source %s, because it was removed", ErrInvalid, name)
+		return fmt.Errorf("%w: cannot send the rows of source %s, because it was removed", ErrInvalid, name)
 	}
 	if err := c.validate([]*sources.Spec{v.Spec}); err != nil {
 		return err

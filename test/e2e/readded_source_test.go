@@ -37,7 +37,6 @@ func TestPriorRows_AreBackfilledSinceSourceWasRemoved(t *testing.T) {
 	suggestion := regexp.MustCompile(`ebb (source backfill shop --since \S+) --dry-run`)
 	backfill := suggestion.FindStringSubmatch(s.awaitStatus(harness.ExitFailed, suggestion.String()))
 	require.Contains(t, s.exits(0, "recover", "--source", "shop", "--dry-run"), "2 rows predate the source")
-	s.exits(harness.ExitUsage, "recover", "--backfill", "shop", "--since", "1h")
 	s.confirm(strings.Fields(backfill[1])...)
 	s.requireCalls("live", "meanwhile", "last")
 	require.Contains(t, s.exits(0, "recover", "--source", "shop"), "1 rows predate the source")

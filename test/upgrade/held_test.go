@@ -27,7 +27,11 @@ func (in *installation) writeUnordered(id string) openOrder {
 
 // holdUnordered backfills the rows that writeUnordered has written, and waits until their events are held.
 func (in *installation) holdUnordered(orders ...openOrder) {
-	in.current.Run(harness.ExitHeld, "recover", "--source", "order", "--backfill", "order", "--reason", "upgrade test")
+	backfill := []string{"source", "backfill", "order", "--all", "--yes"}
+	if strings.Contains(in.current.Run(0, "recover", "--help"), "--backfill") { // a release without that command
+		backfill = []string{"recover", "--source", "order", "--backfill", "order"}
+	}
+	in.current.Run(harness.ExitHeld, append(backfill, "--reason", "upgrade test")...)
 	for _, o := range orders {
 		in.await(func() (bool, string) {
 			ids := in.heldIDs(o.order)
