@@ -67,8 +67,8 @@ type AddedSource struct {
 }
 
 // AddSource writes the file of a new source, and applies it if the installation is running. It
-// returns a result together with the error if privileges are missing, if the file cannot be applied, or
-// if a dry run finds that the mapping matches no rows.
+// returns a result together with the error if privileges are missing, if the file needs an edit or cannot be
+// applied, or if a dry run finds that the mapping matches no rows.
 func AddSource(ctx context.Context, installation provision.Config, opts SourceOptions) (*AddedSource, error) {
 	spec, proposals, err := draftSource(ctx, installation, opts)
 	if err != nil {
@@ -111,6 +111,11 @@ func AddSource(ctx context.Context, installation provision.Config, opts SourceOp
 	}
 	if opts.Debezium {
 		out.Next = append(out.Next, passwordSteps(spec, installation.Namespace)...)
+	}
+	if cancels := cancelsWithoutRule(spec); len(cancels) > 0 {
+		out.Next = append(out.Next, afterEdit("choose the rule for each cancel in "+spec.File+", in place of "+sources.Placeholder, watched))
+		needsEdit := fmt.Errorf("%s was not applied, because it has no rule for %s", spec.File, strings.Join(cancels, ", "))
+		return out, errors.Join(checked.Err, needsEdit)
 	}
 	if installation.Store == nil {
 		out.Next = append(out.Next, "run `ebb up`, which applies the file; so does `deploy/compose/deploy`; elsewhere, run `ebb apply`")
@@ -256,11 +261,23 @@ func draftSource(ctx context.Context, installation provision.Config, opts Source
 	if err != nil {
 		return nil, nil, err
 	}
-	if err := yamlfile.AsError(spec.CheckUniqueBy()); err != nil {
+	if err := checkChosenRules(spec); err != nil {
 		return nil, nil, invalidDraft(err)
 	}
 	adopted := slices.DeleteFunc(slices.Clone(d.Proposals), func(p mapping.Proposal) bool { return !p.HasRule() })
 	return spec, adopted, nil
+}
+
+// checkChosenRules checks the rules in a draft. It accepts a cancel without one, which the user adds to the written file.
+func checkChosenRules(spec *sources.Spec) error {
+	chosen := *spec
+	chosen.CanceledBy = slices.DeleteFunc(slices.Clone(spec.CanceledBy), func(eventType string) bool { return !spec.HasRule(eventType) })
+	return yamlfile.AsError(chosen.CheckUniqueBy())
+}
+
+// cancelsWithoutRule returns the types of cancel that unique_by does not list.
+func cancelsWithoutRule(spec *sources.Spec) []string {
+	return slices.DeleteFunc(slices.Clone(spec.CanceledBy), spec.HasRule)
 }
 
 // inferMapping completes a draft from its table.
@@ -297,6 +314,9 @@ func repeatWarnings(spec *sources.Spec, proposals []mapping.Proposal) []string {
 	}
 	for _, p := range proposals {
 		warnings = append(warnings, fmt.Sprintf("verify the proposal `%s: %s` in unique_by: %s", p.EventType, p.Rule, p.Reason))
+	}
+	for _, eventType := range cancelsWithoutRule(spec) {
+		warnings = append(warnings, eventType+" needs a rule in unique_by, or a repeated row would cancel the next attempt")
 	}
 	for _, warning := range spec.Warnings() {
 		warnings = append(warnings, warning.String())

@@ -22,7 +22,7 @@ const maxProposedTypes = 20
 // service must verify it.
 type Proposal struct {
 	EventType string `json:"eventType"`
-	// Rule is a JSONPath, "once" or "id". It is empty if the rows support no rule, which is never so for a create or a cancel.
+	// Rule is a JSONPath, "once" or "id". It is empty if the rows support no rule, which is never so for a create.
 	Rule string `json:"rule"`
 	// Reason says what the rows show and what the rule does.
 	Reason string `json:"reason"`
@@ -65,7 +65,7 @@ func propose(spec *sources.Spec, events []row) []Proposal {
 		rows := ofType(events, eventType)
 		switch {
 		case slices.Contains(spec.CanceledBy, eventType):
-			rule, reason = proposeForCancel(&proposed, rows)
+			rule, reason, found = proposeForCancel(&proposed, rows)
 		case slices.Contains(spec.CreatedBy, eventType):
 			rule, reason = proposeForCreate(eventType, events)
 		default:
@@ -84,6 +84,7 @@ func propose(spec *sources.Spec, events []row) []Proposal {
 const (
 	reasonForID          = "all recent rows have this ID; a retry must keep it"
 	effectOfWholePayload = "equal payloads are one event, so a retry must not change a timestamp"
+	adviceForCancel      = "use the path of that ID, once if the create is once too, or id if the service never writes it twice"
 )
 
 func reasonForOnce(rows []row) string {
@@ -147,18 +148,19 @@ func adviseRule(rows []row) string {
 }
 
 // proposeForCancel proposes a rule that never ignores the cancel of a second attempt. Whole payloads do not
-// qualify, because the cancels of two attempts often have the same one.
-func proposeForCancel(spec *sources.Spec, rows []row) (rule sources.UniqueRule, reason string) {
+// qualify, because the cancels of two attempts often have the same one. It reports false if no rule recognizes a repeat,
+// which would cancel the next attempt.
+func proposeForCancel(spec *sources.Spec, rows []row) (rule sources.UniqueRule, reason string, found bool) {
 	if !spec.AllowsSecondAttempts() && fits(once, rows) {
-		return once, "there is only one create to cancel"
+		return once, "there is only one create to cancel", true
 	}
 	for _, create := range spec.CreatedBy {
 		rule := spec.UniqueBy[create]
 		if rule.CanNameAttempt() && len(rows) > 0 && fits(rule, rows) {
-			return rule, "all recent rows name the attempt that they cancel"
+			return rule, "all recent rows name the attempt that they cancel", true
 		}
 	}
-	return sources.UniqueRule{}, "compared by event ID only, so a repeated row would cancel the next attempt"
+	return sources.UniqueRule{}, "found no ID of the attempt in recent rows; " + adviceForCancel, false
 }
 
 // fits reports whether every row has a value under the rule, and every repeat has the [content] of the first row.
