@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/ebbline/ebb/internal/destinations/config"
+	"github.com/ebbline/ebb/internal/destinations/expr"
 	"github.com/ebbline/ebb/internal/parse/yamlfile"
 	"github.com/ebbline/ebb/internal/sources"
 	"github.com/ebbline/ebb/internal/wording/suggest"
@@ -61,6 +62,7 @@ func (c *lifecycleChecker) checkSwitchedOff() {
 	}
 	message := fmt.Sprintf("when: false lets every event complete without its call to %s, and no destination stands in for it", c.spec.Name)
 	suggestion := "to stop the calls for a while, run " + suggest.PauseDestination(c.spec.Name).Code() + " instead; " +
+		"to replace them, give another destination the condition " + expr.Guard(c.spec.Name) + "; " +
 		"to end them for good, see docs/reference/destinations/events.md#skip-some-events"
 	c.add(key, message, suggestion)
 }

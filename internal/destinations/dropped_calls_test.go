@@ -53,6 +53,11 @@ func TestPlan_RefusesACallThatIsSwitchedOff(t *testing.T) {
 		"a guard and more":             {off, "when: 'event.total > 0 && !has(from.`pre-pay`)'", ""},
 		"a guard in a notice":          {off, notice + "when: '!has(from.`pre-pay`)'", refused},
 		"a guard against another call": {off, "when: '!has(from.stock)'", refused},
+		"a guard or more":              {off, "when: 'event.total > 0 || !has(from.`pre-pay`)'", ""},
+		"a negated member":             {off, "when: '!from.`pre-pay`.declined'", refused},
+		"a missing member":             {off, "when: '!has(from.`pre-pay`.error)'", refused},
+		"a negated guard":              {off, "when: '!(event.total == 0 || !has(from.`pre-pay`))'", refused},
+		"the advice names the guard":   {off, "", "the condition !has(from.`pre-pay`);"},
 		"a capture that needs it":      {off, "when: has(from.`pre-pay`)", refused},
 		"a call that runs after it":    {off, "after: pre-pay", refused},
 	} {
