@@ -59,7 +59,7 @@ func (p *pass) retryConnectors(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	for _, v := range p.registered {
+	for _, v := range p.registered.Latest() {
 		for _, problem := range p.start.problems {
 			if problem.Kind == Connector && problem.Name == p.Connectors.NameOf(v.Aggregate) {
 				p.retryConnector(ctx, v.Aggregate, problem.key())

@@ -2,6 +2,7 @@ package apply_test
 
 import (
 	"net/http"
+	"strings"
 	"sync"
 	"testing"
 
@@ -83,4 +84,29 @@ func TestRetryConnectors_ReportsTheLatestFailure(t *testing.T) {
 	p.retryConnectors()
 	p.awaitProblems(`^connector .*booking.yaml\) was not applied: .*wrong password.*$`)
 	require.Equal(t, before[0].Since, p.fileFindings()[0].Since)
+}
+
+func TestRetryConnectors_TriesOnceForASourceWithSeveralVersions(t *testing.T) {
+	t.Parallel()
+	p := newProject(t)
+	worker := p.useConnect()
+	rejectConnectors(worker, "connection refused")
+	for _, retention := range []string{"100d", "200d", "300d"} {
+		p.saveSource("booking", tableSource("booking")+"retention: "+retention+"\n")
+		p.apply()
+	}
+	require.Equal(t, "booking:3", p.active())
+
+	rejectConnectors(worker, "wrong password")
+	before := countValidations(worker)
+	p.retryConnectors()
+	p.awaitProblems(`^connector .*wrong password.*$`)
+	require.Less(t, countValidations(worker)-before, 3)
+}
+
+// countValidations returns how many configurations a worker was asked to validate.
+func countValidations(worker *connecttest.Server) int {
+	worker.Lock()
+	defer worker.Unlock()
+	return strings.Count(strings.Join(worker.Calls, "\n"), "/validate")
 }
