@@ -22,7 +22,7 @@ func (p dataDirFlag) missingAddrError(flag, variable string) error {
 		parents = " or any parent directory"
 	}
 	return cmderr.Usage(fmt.Errorf("no running instance found in %s%s, and %s is not set; "+
-		"run `ebb up` or `docker compose up`, set %s, or use %s", runfile.Path(p.Data), parents, variable, variable, flag))
+		"start `ebb up` or the Compose stack, set %s, or use %s", runfile.Path(p.Data), parents, variable, variable, flag))
 }
 
 // resolveURL returns url if it is set, and the server's URL from the run file otherwise. from

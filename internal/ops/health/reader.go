@@ -75,7 +75,7 @@ func (p *probe) startReaderFix() suggest.Fix {
 	case p.hasRelay():
 		return suggest.Fix{Note: "wait while the process that streams it starts; if that takes minutes, read its log"}
 	case p.Connect != nil && p.needsRelay():
-		return beside.WithNote(suggest.WithCompose())
+		return beside.WithNote(suggest.WithCompose(heartbeat.RelayBesideDebezium))
 	case p.Connect != nil:
 		return suggest.Run(restart)
 	case p.needsRelay():

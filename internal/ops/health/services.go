@@ -116,7 +116,7 @@ func startFix(service string) suggest.Fix {
 	if heartbeat.HandlersOf(service) != nil {
 		return suggest.Fix{Note: "start the program that registers the handler with `consumers.Add`"}
 	}
-	return suggest.Start(service).WithNote(suggest.WithCompose())
+	return suggest.Start(service).WithNote(suggest.WithCompose(service))
 }
 
 // isAboutAllServices reports whether the subject of a finding is a process that runs all services.

@@ -172,7 +172,7 @@ func (j *job) close(ctx context.Context) {
 
 // ErrNoEbb indicates that an action needs Ebb's database or Kafka, but Config has no address.
 var ErrNoEbb = errors.New("this source can be reached only through a running Ebb: " +
-	"start `ebb up` or `docker compose up`, or set EBB_DSN and EBB_BROKERS")
+	"start `ebb up` or the Compose stack, or set EBB_DSN and EBB_BROKERS")
 
 // Connect connects to the database of an outbox, and also returns its connection string. own is
 // that of Ebb's database.

@@ -292,7 +292,7 @@ func RestartConnector(source string) Command {
 func Apply() Command { return command("apply") }
 
 // ApplyUnlessWatched returns the step that follows an edit, for a note that cannot know whether a watcher
-// runs. One does under `ebb up` and Docker Compose.
+// runs. One does under `ebb up` and in the sample's Compose stack.
 func ApplyUnlessWatched() string { return "run " + Apply().Code() + " unless Ebb watches the files" }
 
 // Check validates the source and destination files.
@@ -318,9 +318,20 @@ func Start(service string) Command {
 	return command("run " + service)
 }
 
-// WithCompose returns the alternative to [Start], for a note. Unlike `docker compose restart`, its command also
-// gives the containers their changed variables.
-func WithCompose() string { return "with Docker Compose, run `docker compose up --detach`" }
+// WithCompose returns the alternative to [Start], for a note, or "" if a project's Compose stack has no such service.
+//
+// Unlike `docker compose restart`, its command gives the container its changed variables. Without --no-deps and the
+// service's name, it would also apply whichever files are on the disk.
+func WithCompose(service string) string {
+	name, _, _ := strings.Cut(service, " ")
+	switch name {
+	case "up", "apply":
+		return ""
+	case "consumer":
+		name = "consumers"
+	}
+	return "with Docker Compose, run `docker compose up --detach --no-deps " + name + "`"
+}
 
 // SaveWithCompose returns how to give a variable to a Compose stack. file names an env file in the
 // project's secrets directory.

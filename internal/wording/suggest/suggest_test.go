@@ -36,6 +36,13 @@ func TestCommand_ShellPassesArgumentsUnchanged(t *testing.T) {
 	}
 }
 
+func TestWithCompose_AppliesNoFiles(t *testing.T) {
+	t.Parallel()
+	require.Contains(t, suggest.WithCompose("consumer --destination billing"), "`docker compose up --detach --no-deps consumers`")
+	require.Contains(t, suggest.WithCompose("relay --connect URL"), "`docker compose up --detach --no-deps relay`")
+	require.Empty(t, suggest.WithCompose("apply --watch"), "a project's service of that name is a job")
+}
+
 func TestFix_String(t *testing.T) {
 	t.Parallel()
 	why := suggest.Why("a # b")
