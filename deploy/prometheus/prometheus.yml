@@ -8,7 +8,7 @@ scrape_configs:
   # Every service exposes /metrics. Its replicas share one DNS name.
   - job_name: ebb
     dns_sd_configs:
-      - names: [apply, relay, console, consumers, compensator, monitor]
+      - names: [relay, console, consumers, compensator, monitor]
         type: A
         port: 8081
         refresh_interval: 10s

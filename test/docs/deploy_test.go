@@ -109,7 +109,7 @@ func TestCompose_ConfiguresDestinationsAndServices(t *testing.T) {
 		const defaults = "deploy/compose/simulator.env"
 		requireContains(t, defaults, read(t, defaults), strings.ToUpper(strings.TrimSuffix(path.Base(f), ".yaml"))+"_URL=")
 	}
-	for _, role := range []string{"apply", "relay", "console", "consumers", "compensator", "monitor"} {
+	for _, role := range []string{"relay", "console", "consumers", "compensator", "monitor"} {
 		requireContains(t, "the Compose files", compose, "\n  "+role+":\n")
 		requireContains(t, "deploy/prometheus/prometheus.yml", read(t, "deploy/prometheus/prometheus.yml"), role)
 		if role == "monitor" { // the monitor reports on the others

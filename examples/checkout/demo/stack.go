@@ -91,7 +91,7 @@ func (s *stack) start(ctx context.Context, cfg stackConfig, shopURL string) (err
 	}
 	s.shop.Config.Handler = cfg.behindNetwork(handler)
 	s.shop.Start()
-	// Ebb does not deliver events that are older than the files.
+	// Rows that are older than the files would wait for an operator's decision.
 	_, err = s.ebb.run(ctx, "apply")
 	return err
 }

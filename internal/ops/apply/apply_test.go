@@ -161,7 +161,7 @@ func TestRun_StoresFailuresUntilFixedOrDeleted(t *testing.T) {
 	require.Empty(t, p.problems())
 	p.cfg.DryRun = false
 	require.Equal(t, []string{"source booking added", "source trip failed", "destination mail failed", "destination room waiting"}, p.apply())
-	require.Regexp(t, `^source trip \(.*trip.yaml\) was not applied, and misses the events .*: .*EBB_TEST_UNSET} is not set \| set EBB_TEST_UNSET .*`+
+	require.Regexp(t, `^source trip \(.*trip.yaml\) was not applied, so its events are not delivered: .*EBB_TEST_UNSET} is not set \| set EBB_TEST_UNSET .*`+
 		`\ndestination mail \(.*mail.yaml\) was not applied: .*mail.yaml:2:`, p.problems())
 
 	p.saveSource("trip", tableSource("trip"))

@@ -21,7 +21,7 @@
 //   - A faulty file whose source is in doubt holds back every source. It cannot be parsed, names an
 //     unknown source, or changes its source.
 //   - A file that equals its registered version is no fault, unless a change to another destination makes it invalid.
-//   - A new source is registered in any case, because its earlier events are never delivered.
+//   - A new source is registered in any case, because the rows from before it need an operator's decision.
 //   - Destinations also wait if the setup of their source fails, but not if its connector does.
 //
 // A source file is refused if it takes away a declaration that an active destination needs. Package

@@ -151,7 +151,7 @@ func (p *pass) checkAgainstDestinations(spec *sources.Spec) error {
 }
 
 // addWaitingSources adds the results of the changes to active sources that a fault holds back. A new source never
-// waits, because the events that its service writes before it is registered are not delivered.
+// waits, because the rows that its service writes before it is registered need an operator's decision.
 func (p *pass) addWaitingSources() {
 	for _, name := range p.changedActiveSources() {
 		r := p.sourceResult(name)

@@ -57,7 +57,7 @@ func (p Problem) String() string {
 	case p.Version > 0:
 		return fmt.Sprintf("%s (%s) was not applied, so version %d remains in effect: %s", subject, p.File, p.Version, reason)
 	case p.Kind == Source:
-		return fmt.Sprintf("%s (%s) was not applied, and misses the events that are written meanwhile: %s", subject, p.File, reason)
+		return fmt.Sprintf("%s (%s) was not applied, so its events are not delivered: %s", subject, p.File, reason)
 	}
 	return fmt.Sprintf("%s (%s) was not applied: %s", subject, p.File, reason)
 }

@@ -42,7 +42,7 @@ func (d *Draft) Text() []byte {
 			fmt.Fprintf(&b, "# %s: %s\n", key, example)
 		}
 	}
-	b.WriteString("# See docs/reference/source-files.md. `ebb up` and Compose reload this file. Elsewhere, run `ebb apply`.\n")
+	b.WriteString("# See docs/reference/source-files.md. `ebb up` reloads this file. Elsewhere, deploy it or run `ebb apply`.\n")
 	set("aggregate", quote(d.Aggregate), "")
 	set("aggregate_value", quote(d.AggregateValue), "")
 	set("topic", quote(d.Topic), "")
