@@ -72,7 +72,7 @@ func (c *destinationConditionsCmd) Run(e *env) error {
 			return err
 		}
 	}
-	if err := r.Store.Operator.ChooseConditions(e.ctx, d.Destination, d.Version, choice, e.auditInfo(c.Reason)); err != nil {
+	if err := r.Store.Operator.StoreConditionChoice(e.ctx, d.Destination, d.Version, choice, e.auditInfo(c.Reason)); err != nil {
 		return err
 	}
 	d, err = conditions.Describe(e.ctx, r.Store, d.Destination, d.Version)

@@ -29,6 +29,8 @@ func TestDestinationConditions_ShowsAndChoosesOnce(t *testing.T) {
 	require.Contains(t, shown, "crm, version 2\n  old  when: true\n  new  when: false\n  1 earlier call waiting, 0 of them for this choice.")
 	require.Contains(t, shown, "ebb destination conditions crm 2 --use old --reason TEXT")
 
+	// The command has no registry, so it must leave a parked step to the compensator.
+	c.exec("UPDATE ebb.steps SET state = 'PARKED', next_attempt_at = NULL, reason_code = 'condition_changed', reason_arg = 'crm 2 true 2'")
 	run(exitUsage, "--use", "both", "--reason", "test")
 	run(exitUsage, "--reason", "test", "--yes")
 	run(exitUsage, "--use", "new", "--yes")

@@ -92,3 +92,16 @@ func TestSkipStep_ReportsCallInDoubtThatHasNoUndo(t *testing.T) {
 	require.NoError(t, o.ResolveNotHappened(o.env, placed.ID, "void", Do))
 	require.Empty(t, placed.RemainingEffects())
 }
+
+func TestCancel_KeepsTheDoubtOfCallThatMayBeOwed(t *testing.T) {
+	t.Parallel()
+	o := newShopOrder(t)
+	placed := o.write(Create, 1, "void")
+	o.answer(placed, "void", Do, OutcomeUnmatched)
+	o.Cancel(o.env, CancelLimit(2), "canceled")
+	o.StartCompensation(o.env, placed.ID)
+	o.run(wording.NeedsAction)
+
+	require.NoError(t, o.ResolveHappened(o.env, placed.ID, "void", Do, UndoNone))
+	o.run(wording.Undone)
+}

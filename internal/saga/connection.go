@@ -7,8 +7,9 @@ import "net/http"
 // for each credential. So a change of connection has these consequences:
 //
 //   - A request in doubt is not resent. A lookup or an operator ends the doubt.
-//   - At another address, a lookup counts only if it finds the call. An undo is not looked up there,
-//     because its success often shows as an absence.
+//   - At another address, a lookup or a poll cannot show that a call had no effect, because a file
+//     may count an absence as a rejection. An undo is not looked up there, because its success often
+//     shows as an absence.
 //   - An undo by key is not sent, and an undo that finds nothing has not succeeded.
 //
 // A step that is not in doubt uses the new connection at once. Restoring the earlier connection
@@ -98,17 +99,22 @@ func (s *Saga) changeSinceCall(t *Step) (change connectionChange, changed bool) 
 	return connectionChange{}, false
 }
 
-// distrustAbsence returns the result to apply in place of r. A file may count "no such booking" as a
-// rejected call or a successful undo, but over another connection that is said of every booking.
-func (s *Saga) distrustAbsence(t *Step, r Result) Result {
-	if r.Status != http.StatusNotFound && r.Status != http.StatusGone {
-		return r
+// findsNoEffect reports whether a lookup or a poll has found no effect of the step, and waiting for
+// the destination's index would not change that.
+func (t *Step) findsNoEffect(env Env, r Result) bool {
+	if r.Outcome != OutcomeNotFound && r.Outcome != OutcomeRejected {
+		return false
 	}
+	isConclusive := env.Now >= t.consistentAt() && !r.InDoubt
+	return isConclusive || t.Pending() || env.Now >= t.caughtUpAt()
+}
+
+// distrustAbsence returns the result to apply in place of r. A file may count "no such booking" as a
+// successful undo, but over another connection that is said of every booking.
+func (s *Saga) distrustAbsence(t *Step, r Result) Result {
+	foundNothing := r.Status == http.StatusNotFound || r.Status == http.StatusGone
 	change, isElsewhere := s.changeSinceCall(t)
-	switch {
-	case r.Outcome == OutcomeRejected && t.LookingUp && t.AddressChanged:
-		r.Outcome = OutcomeNotFound
-	case r.Outcome == OutcomeSucceeded && isElsewhere:
+	if r.Outcome == OutcomeSucceeded && foundNothing && isElsewhere {
 		r.Outcome = OutcomeParked
 		r.Code = change.code
 		r.Reason = "found nothing to undo, but the " + change.part + " has changed since the call was sent"

@@ -111,9 +111,9 @@ func TestG03_AbsenceAtNewAddressProvesNothing(t *testing.T) {
 	t.Parallel()
 	rules := saga.Rules{Idempotency: saga.Idempotent, Lookup: true, ConsistencyDelay: time.Minute}
 	for name, absence := range map[string]saga.Result{
-		"not found":              {Outcome: saga.OutcomeNotFound},
-		"not found, unproven":    {Outcome: saga.OutcomeNotFound, InDoubt: true},
-		"a 404 that is rejected": {Outcome: saga.OutcomeRejected, Status: http.StatusNotFound},
+		"not found":               {Outcome: saga.OutcomeNotFound},
+		"not found, unproven":     {Outcome: saga.OutcomeNotFound, InDoubt: true},
+		"an absence as rejection": {Outcome: saga.OutcomeRejected},
 	} {
 		c := startCharge(t, rules, saga.OutcomeUnknown)
 		require.True(t, c.attempt(saga.Do, otherAddress, absence), name)

@@ -104,9 +104,10 @@ func (t *Step) replaysResponse() bool {
 	return t.Rules.KeyPolicy(t.Dir).Idempotency == SameResponse && !t.connectionChanged()
 }
 
-// needsResult reports whether what the saga does next depends on the result of step t.
+// needsResult reports whether the saga cannot go on without the result of step t. It always needs
+// that of a call which may leave a debt, such as a refund.
 func (s *Saga) needsResult(t *Step) bool {
-	nothingToUndo := t.Dir == Do && t.Rules.UndoNone && s.State.BeingCompensated()
+	nothingToUndo := t.Dir == Do && t.Rules.UndoNone && !t.Rules.ParkRejections && s.State.BeingCompensated()
 	return !t.IsNotice() && !nothingToUndo
 }
 

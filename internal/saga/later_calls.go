@@ -82,5 +82,5 @@ func (s *Saga) withdrawQuestions(env Env) {
 // is being resent. Otherwise, t could void a call just before the resend brings it back.
 func (t *Step) followsResend(earlier *Step) bool {
 	isUnmade := t.Seq == 0 && !t.hasAttemptInDoubt()
-	return earlier.isResent() && earlier.isRequired() && t.isRequired() && isUnmade
+	return earlier.IsResent() && earlier.isRequired() && t.isRequired() && isUnmade
 }

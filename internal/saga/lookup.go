@@ -42,6 +42,8 @@ func (a *Aggregate) handleLookupResult(env Env, s *Saga, t *Step, r Result) {
 		t.keepResponse(env, t.Epoch, r)
 		a.handlePending(env, s, t, r)
 		a.emitPending(env, s, t)
+	case t.AddressChanged && t.findsNoEffect(env, r):
+		t.park(ReasonAddressChanged, "no effect was found, but the address has changed since the request was sent")
 	case r.Outcome == OutcomeRejected && a.trustsRejection(env, s, t) && !r.InDoubt:
 		if !t.Pending() { // a lookup also covers a prior success, but a poll is only about the resend
 			t.Doubt = NoDoubt
@@ -56,8 +58,6 @@ func (a *Aggregate) handleLookupResult(env Env, s *Saga, t *Step, r Result) {
 		a.handleRejectedResend(env, t, r)
 	case t.Pending():
 		a.handlePending(env, s, t, r)
-	case r.Outcome == OutcomeNotFound && t.AddressChanged && (consistent && !r.InDoubt || env.Now >= t.caughtUpAt()):
-		t.park(ReasonAddressChanged, "not found, but the address has changed since the request was sent")
 	case r.Outcome == OutcomeNotFound && consistent && !r.InDoubt:
 		a.handleNotFound(env, s, t)
 	default:

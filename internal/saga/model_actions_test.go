@@ -385,6 +385,7 @@ func (w *world) lookupActions(out []action, m action) []action {
 	switch {
 	case w.isAtOldAddress(m):
 		add(actNotFound)
+		add(actReject) // a file may count an absence as a rejection
 	case known == applied:
 		add(actSucceed)
 	case known == keyRejected, known == undoneByKey:

@@ -77,7 +77,7 @@ func (w *world) resultUnknown(e, d int) bool {
 func (w *world) checkDoubt(s *saga.Saga, t *saga.Step) {
 	ignored := t.Rules.IgnoreRejections && !t.Rules.Pivot
 	compensated := s.State.BeingCompensated() || s.State == saga.Compensated
-	matters := t.Dir == saga.Undo || !t.Rules.UndoNone || !ignored && !compensated
+	matters := t.Dir == saga.Undo || !t.Rules.UndoNone || t.Rules.ParkRejections || !ignored && !compensated
 	switch me := (undoUnit{eventIndex(s), destIndex(t.Dest)}); {
 	case t.State == saga.Parked && t.Code == saga.ReasonRetriesExhausted && isNotice(t):
 		w.violate("T6: notice %s needs an operator", me)

@@ -52,7 +52,7 @@ func mutations() []mutation {
 			{"connection.go", "case t.CredentialChanged && sendsRequest", "$0 && !MUTATED"},
 		}},
 		{"a new address is trusted to know a call", orders(oneStep, faults(1), lookup, moves), []edit{
-			{"lookup.go", "OutcomeNotFound && t.AddressChanged", "$0 && !MUTATED"},
+			{"lookup.go", "case t.AddressChanged && t.findsNoEffect(env, r)", "$0 && !MUTATED"},
 		}},
 		{"a call is undone by a key that is unknown", orders(oneStep, faults(1), undoByKey, rotates), []edit{
 			{"connection.go", "case isElsewhere && sendsRequest", "$0 && !MUTATED"},

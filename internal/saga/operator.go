@@ -238,7 +238,7 @@ func (a *Aggregate) ResolveNotHappened(env Env, id ID, dest string, dir Directio
 	// second effect.
 	wasAnswered := t.Response.Kind != 0
 	mayReplayAnswer := wasAnswered && (t.Pending() || t.Unmatched() || t.Rules.canResend(dir))
-	needsNewKey := mayReplayAnswer && !t.HasPriorSuccess() && !t.isResent()
+	needsNewKey := mayReplayAnswer && !t.HasPriorSuccess() && !t.IsResent()
 	t.Response = StoredResponse{}
 
 	if dir == Do {

@@ -190,7 +190,7 @@ func (t *Step) awaitResult(env Env) {
 // its request cannot be aborted. The step blocks no undo and no later event. It stays pending, and
 // is undone if it succeeds.
 func (s *Saga) UndoesLater(t *Step) bool {
-	return t.Abort == AbortUndoLater && s.State.BeingCompensated() && t.Dir == Do && t.Pending() && !t.isResent()
+	return t.Abort == AbortUndoLater && s.State.BeingCompensated() && t.Dir == Do && t.Pending() && !t.IsResent()
 }
 
 // blocksLaterEvents reports whether the saga is being compensated, and has more left to do than to

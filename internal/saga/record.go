@@ -62,6 +62,9 @@ type Result struct {
 	Callback bool
 	// Abort is how the request can be ended if it is pending: zero, AbortDue or AbortUndoLater.
 	Abort Abort
+	// ResponseChanged indicates that a resend has succeeded with another response than the one on
+	// record, which may have a new ID.
+	ResponseChanged bool
 	// Age is how long ago the attempt began.
 	Age time.Duration
 }
@@ -124,6 +127,7 @@ func (a *Aggregate) succeed(env Env, s *Saga, t *Step, r Result) {
 		return
 	}
 	remained := t.EffectRemains
+	hasNewID := t.resendHasNewID(r)
 	t.finish(Succeeded, "succeeded")
 	if t.Dir == Undo {
 		if s.isForward() {
@@ -137,6 +141,10 @@ func (a *Aggregate) succeed(env Env, s *Saga, t *Step, r Result) {
 	}
 	if s.awaitsNewCall(t) {
 		t.RedoneAt = env.Now
+	}
+	if hasNewID {
+		t.RedoneAt = env.Now
+		a.parkBehindResend(s)
 	}
 	if t.Seq == 0 {
 		t.Seq = a.nextSeq()

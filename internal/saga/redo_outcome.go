@@ -13,6 +13,8 @@ import (
 // Ebb cannot tell what the fields of an event mean, so it parks the required calls of such an event
 // with ReasonWrittenDuringRedo. It decides that once, when the event gets its steps. An event that
 // is already there stops the redo instead; see later_calls.go.
+//
+// A resend counts as a redo from the moment that it turns out to have a new ID.
 
 // OutcomeTime is how long a service is given to learn of an outcome. It also covers the difference
 // between the service's clock and Ebb's.
@@ -96,6 +98,30 @@ func (a *Aggregate) parkBehindLostRedos(lost LostPeriod) {
 	for _, s := range a.Sagas {
 		unsent := slices.DeleteFunc(slices.Clone(s.Steps), func(t *Step) bool { return t.Epoch > 0 || t.SentByOperator })
 		a.parkBehindRedos(s, lost.From, unsent)
+	}
+}
+
+// resendHasNewID reports whether the success r may give the resent step t another ID than the one
+// that its service knows.
+func (t *Step) resendHasNewID(r Result) bool {
+	if !t.IsResent() || !t.isRequired() {
+		return false
+	}
+	// A lookup's record never equals a response. It is the known one unless a resend has made another.
+	if t.LookingUp {
+		return t.Doubt != SuccessInDoubt
+	}
+	return r.ResponseChanged
+}
+
+// parkBehindResend parks the required calls that the events after s have yet to make, now that a resend
+// of s has a new ID.
+func (a *Aggregate) parkBehindResend(s *Saga) {
+	for _, later := range a.Sagas {
+		if before(s, later) {
+			unmade := slices.DeleteFunc(slices.Clone(later.Steps), func(t *Step) bool { return t.Seq != 0 || t.InDoubt() })
+			a.parkBehindRedos(later, 0, unmade)
+		}
 	}
 }
 

@@ -255,6 +255,25 @@ func TestResend_PrecedesTheCallsThatLaterEventsHaveYetToMake(t *testing.T) {
 	o.succeed(1, "B", saga.Do)
 }
 
+func TestResend_WithNewIDParksLaterEvents(t *testing.T) {
+	t.Parallel()
+	for responseChanged, want := range map[bool]saga.StepState{false: saga.Ready, true: saga.Parked} {
+		for _, arrivesMeanwhile := range []bool{false, true} {
+			o := newLabeled(t, labelRules)
+			require.NoError(t, o.Resend(o.env, eventID(0), "A", saga.Do))
+			epoch, err := o.Claim(o.env, eventID(0), "A", saga.Do, "w", o.env.Now)
+			require.NoError(t, err)
+			if arrivesMeanwhile {
+				o.edit(o.env.Now)
+			}
+			success := saga.Result{Outcome: saga.OutcomeSucceeded, UndoMode: saga.UndoPinned, ResponseChanged: responseChanged}
+			require.NoError(t, o.Record(o.env, eventID(0), "A", saga.Do, epoch, success))
+			o.edit(o.env.Now)
+			require.Equal(t, want, o.step(1, "B").State)
+		}
+	}
+}
+
 // An earlier version of Ebb accepted the redo of a call without an undo, and did not set RedoneAt.
 func TestRedo_FinishesIfItWasUnderWayAtAnUpgrade(t *testing.T) {
 	t.Parallel()

@@ -120,7 +120,7 @@ func (s *Saga) hasHeldStep() bool {
 // resent success keeps its key, which is all that prevents a second effect.
 func (t *Step) NeedsNewKey() bool {
 	answered := t.hasRejection() || t.State == Parked && t.Unmatched()
-	return answered && !t.InDoubt() && !t.isResent()
+	return answered && !t.InDoubt() && !t.IsResent()
 }
 
 // retireKey fences off the results of the step's current request. Its next request has a new key.

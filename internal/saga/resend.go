@@ -216,8 +216,8 @@ func (t *Step) reopen(env Env) {
 	t.SentByOperator = t.Dir == Do
 }
 
-// isResent reports whether the unfinished step t is a do step that Resend has reopened.
-func (t *Step) isResent() bool { return t.Dir == Do && t.Seq != 0 }
+// IsResent reports whether the unfinished step t is a do step that Resend has reopened.
+func (t *Step) IsResent() bool { return t.Dir == Do && t.Seq != 0 }
 
 // hasKnownSuccess reports whether t is a resent step whose only possible effect is the success that
 // was recorded before, so that the stored undo request still covers it. A resend with a pending or

@@ -19,6 +19,9 @@ type Rule struct {
 	Pos  yamlfile.Pos
 }
 
+// ReadsResponse lists what the rule's condition reads from the response.
+func (r Rule) ReadsResponse() []*Ref { return responseRefs([]*expr.Expr{r.When}) }
+
 // String returns the rule as it is written.
 func (r Rule) String() string {
 	i := slices.IndexFunc(lookupResults, func(name string) bool { return outcomesByName[name] == r.As })

@@ -1,6 +1,7 @@
 package endpoint
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"fmt"
@@ -194,6 +195,19 @@ func (h *HTTP) traceparent(c sagastore.Claimed) string {
 
 // Attempt makes one call.
 func (h *HTTP) Attempt(ctx context.Context, c sagastore.Claimed) sagastore.AttemptResult {
+	if !c.Resent || c.LookingUp {
+		return h.attempt(ctx, c)
+	}
+	recorded, err := h.cfg.Store.Responses(ctx, c)
+	if err != nil {
+		return sagastore.AttemptResult{Released: true}
+	}
+	out := h.attempt(ctx, c)
+	out.Result.ResponseChanged = !bytes.Equal(out.Exchange.Body, recorded[c.Dest].Body)
+	return out
+}
+
+func (h *HTTP) attempt(ctx context.Context, c sagastore.Claimed) sagastore.AttemptResult {
 	// Load the spec before the call, because it is needed to classify the response and render the
 	// undo.
 	s, err := h.version(ctx, c.SpecVersion)

@@ -135,7 +135,7 @@ type Review struct {
 	Identity sagastore.Identity
 	// VendorID is the value of callback.id, if any.
 	VendorID string
-	// Contradicts reports whether a result rule says that the response is not a success.
+	// Contradicts reports whether the result rules say that the response is not a success.
 	Contradicts bool
 	// Missing names a value that the response lacks, although the undo or a later step reads it.
 	Missing string
@@ -155,8 +155,7 @@ func (r *Reviser) ReviewResponse(ctx context.Context, step sagastore.OpenStep, r
 	review := Review{VendorID: t.vendorID(x)}
 	review.Identity = h.identity(t, x.Response, downstream, review.VendorID)
 	if t.pinned != nil && !t.spec.Handler {
-		verdict := t.classify(x.Response, false)
-		review.Contradicts = verdict.Rule != nil && verdict.Outcome != saga.OutcomeSucceeded
+		review.Contradicts = t.contradictsSuccess(x.Response)
 	}
 	review.Missing = x.Response.Missing(t.responseReads(downstream))
 	return review, nil

@@ -47,7 +47,7 @@ func (all *Effects) add(v sagastore.SagaView, do sagastore.StepView) {
 	if v.Kind != saga.Create {
 		e.EventType = v.EventType
 	}
-	undone := e.Undo != nil && e.Undo.State == saga.Succeeded && !e.Undo.HasConflict()
+	undone := e.Undo != nil && e.Undo.State == saga.Succeeded && !e.Undo.HasConflict() && !do.CompletedBesideOwnRequest()
 	switch {
 	case IsInEffect(do, v), do.CompletedBesideOwnRequest() && e.Undo == nil: // its record is the operator's, which is certain
 		all.Standing = append(all.Standing, e)

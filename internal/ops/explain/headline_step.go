@@ -146,6 +146,7 @@ func (f stepFacts) stopped() wording.Headline {
 	h := f.obstacle(code)
 	h.Title = titleUnknown
 	switch {
+	case f.Doubt == saga.ResendInDoubt: // the resend itself may have taken effect
 	case f.AwaitsConfirmation() && code == saga.ReasonAddressChanged:
 		h.Detail = "The " + f.noun() + " succeeded at an earlier address, and Ebb resends it only if you confirm that the address was wrong"
 	case f.AwaitsConfirmation():

@@ -63,18 +63,22 @@ func readConditionChoices(ctx context.Context, db rowsReader) (ConditionChoices,
 //
 // Errors: ErrUnknownVersion, ErrNoReason, ErrConditionsChosen.
 func (o *Operator) ChooseConditions(ctx context.Context, name string, version int, conditions saga.ConditionChoice, by Action) error {
-	v, err := o.registry.VersionOf(ctx, name, version)
-	if err != nil {
-		return err
-	}
-	err = pgx.BeginFunc(ctx, o.pool, func(tx pgx.Tx) error { return saveConditionChoice(ctx, tx, v.AppliedAt, conditions, by) })
-	if err != nil {
+	if err := o.StoreConditionChoice(ctx, name, version, conditions, by); err != nil {
 		return err
 	}
 	if err := o.retestConditions(ctx, 1); err != nil {
 		return fmt.Errorf("the choice is stored, and the compensator will release the steps that wait for it: %w", err)
 	}
 	return nil
+}
+
+// StoreConditionChoice is like ChooseConditions, but leaves all parked steps to Sweep. It therefore publishes no event.
+func (o *Operator) StoreConditionChoice(ctx context.Context, name string, version int, conditions saga.ConditionChoice, by Action) error {
+	v, err := o.registry.VersionOf(ctx, name, version)
+	if err != nil {
+		return err
+	}
+	return pgx.BeginFunc(ctx, o.pool, func(tx pgx.Tx) error { return saveConditionChoice(ctx, tx, v.AppliedAt, conditions, by) })
 }
 
 // saveConditionChoice stores the choice for the deployment of a time, and records it in the audit log.

@@ -98,6 +98,8 @@ type Claimed struct {
 	// LookingUp indicates that the step must be looked up at its destination. Its request must not
 	// be sent.
 	LookingUp bool
+	// Resent indicates a call that has succeeded before, and that an operator has resent.
+	Resent bool
 	// Aborting indicates that the step's pending request must be aborted. It implies LookingUp.
 	Aborting bool
 	// Redo is set for the undo of a redo, which must not be sent before Compensations.AnnounceRedos has succeeded.
@@ -386,7 +388,7 @@ func (u *unitOfWork) describeClaim(req ClaimRequest, k Key, s *saga.Saga, t *sag
 		LookingUp: t.LookingUp, SinceSent: u.env.Now.Sub(t.SentUntil), SpecVersion: t.SpecVersion,
 		EventType: s.EventType, EventBody: m.body, EventTime: m.at, TraceParent: m.traceparent, Stored: t.Response,
 		Connection: req.Connection, Successor: u.store.catalog.successor(t.Dest),
-		Aborting: s.NextIsAbort(t), Redo: redoNotice(s, t), UndoReason: s.UndoReasonFor(t),
+		Aborting: s.NextIsAbort(t), Redo: redoNotice(s, t), UndoReason: s.UndoReasonFor(t), Resent: t.IsResent(),
 	}
 }
 

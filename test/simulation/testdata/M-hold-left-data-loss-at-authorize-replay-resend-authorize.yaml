@@ -9,3 +9,4 @@ moves:
   - {move: replay, what: resend, order: 1, at: authorize}
   - {move: act, what: skip, order: 1, event: 1, at: authorize}
   - {move: ship, order: 1, event: 3}
+  - {move: act, what: retry, order: 1, event: 3}
