@@ -41,6 +41,18 @@ type refusedShop struct {
 
 func startRefusedShop(t *testing.T) refusedShop {
 	t.Helper()
+	return startNewShop(t, func(s refusedShop) {
+		// The watcher must not see the valid files without the faulty one.
+		s.saveFile("authorize", "timeuot: 1s\n")
+		for _, name := range []string{"stock", "mail", "capture"} {
+			s.saveFile(name, "")
+		}
+	})
+}
+
+// startNewShop adds the source after saveFiles has run.
+func startNewShop(t *testing.T, saveFiles func(refusedShop)) refusedShop {
+	t.Helper()
 	s := refusedShop{ledger: &fakeapi.Ledger{}}
 	s.server = startServer(t)
 	var results fakeapi.Results
@@ -55,11 +67,7 @@ func startRefusedShop(t *testing.T) refusedShop {
 	s.stack = startWith(t, chain(), harness.Options{DSN: s.server.DSN(), Partitions: 2, Env: env})
 	s.sql("CREATE TABLE public.outbox (" + serialID + ", cart text, kind text, body jsonb)")
 
-	// The watcher must not see the valid files without the faulty one.
-	s.saveFile("authorize", "timeuot: 1s\n")
-	for _, name := range []string{"stock", "mail", "capture"} {
-		s.saveFile(name, "")
-	}
+	saveFiles(s)
 	save(t, sourceDir, "cart", refusedSourceFile)
 	s.awaitRows(1, "ebb.sources WHERE aggregate = 'cart'")
 	return s
@@ -74,10 +82,16 @@ func (s refusedShop) saveFile(name, typo string) {
 // correctFile waits until the earlier events are in Kafka, and then applies the corrected file.
 func (s refusedShop) correctFile() {
 	s.t.Helper()
-	s.awaitText("true", `SELECT (coalesce(sum(next_offset), 0) >= (SELECT count(*) FROM public.outbox))::text
-		FROM ebb.offsets WHERE topic = 'outbox.event.cart'`)
+	s.awaitStreamed()
 	s.saveFile("authorize", "")
 	s.awaitRows(len(refusedFiles), "ebb.destinations WHERE aggregate = 'cart'")
+}
+
+// awaitStreamed waits until all rows are in Kafka.
+func (s refusedShop) awaitStreamed() {
+	s.t.Helper()
+	s.awaitText("true", `SELECT (coalesce(sum(next_offset), 0) >= (SELECT count(*) FROM public.outbox))::text
+		FROM ebb.offsets WHERE topic = 'outbox.event.cart'`)
 }
 
 // publish commits the events of a cart in turn. The digit in a name such as Placed2 is the attempt.
@@ -211,4 +225,16 @@ func TestRefusedSource_ReportsACanceledShipmentUntilItsLossIsAccepted(t *testing
 	}
 	s.awaitStatus(0, "")
 	require.Empty(t, s.ledger.Accounts())
+}
+
+func TestNewSource_ReportsTheEventsBeforeItsFirstDestination(t *testing.T) {
+	t.Parallel()
+	s := startNewShop(t, func(refusedShop) {})
+	s.publish("early", "Placed")
+	s.awaitStreamed()
+	s.saveFile("stock", "")
+	s.answer(s.awaitMissed(1)[0], 1)
+	s.awaitRows(1, "ebb.steps WHERE destination = 'stock' AND state = 'SUCCEEDED'")
+	require.Equal(t, []string{"stock"}, s.ledger.Effects("early"))
+	s.awaitMissed(0)
 }

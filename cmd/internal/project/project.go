@@ -16,8 +16,8 @@ import (
 
 // EchoDestination returns a destination file that calls no API. on is YAML.
 func EchoDestination(name, aggregate, on string) []byte {
-	return fmt.Appendf(nil, `# A trial: Ebb itself answers this host, with the request's body. Replace base_url, request, result
-# and undo with your own API; see docs/reference/destination-files.md.
+	return fmt.Appendf(nil, `# A trial: Ebb itself answers this host, with the request's body. Give your own API a destination with
+# another name, so that Ebb reports the events that it has missed; see docs/reference/destination-files.md.
 destination: %s
 aggregate: %s
 on: %s

@@ -50,8 +50,9 @@ func (p *pass) register(ctx context.Context, entries []destinations.Entry) error
 	var next []*sagastore.Version
 	for _, entry := range entries {
 		if entry.Next != nil && len(p.plan.FaultsOf(entry.Source)) == 0 {
-			p.setRefusedSince(entry)
 			entry.Next.StartsWithSource = p.startsWithSource(entry)
+			p.setRefusedSince(entry)
+			p.dateFromSource(entry.Next)
 			next = append(next, entry.Next)
 		}
 	}

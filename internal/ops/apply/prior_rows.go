@@ -2,10 +2,13 @@ package apply
 
 import (
 	"context"
+	"slices"
 
 	"github.com/ebbline/ebb/internal/destinations"
+	"github.com/ebbline/ebb/internal/destinations/endpoint"
 	"github.com/ebbline/ebb/internal/ops/backfill"
 	"github.com/ebbline/ebb/internal/sources"
+	"github.com/ebbline/ebb/internal/store/sagastore"
 )
 
 // priorRowWarnings returns the warning about the rows from before a source, if they need a decision. r is the result of
@@ -33,4 +36,23 @@ func (p *pass) startsWithSource(entry destinations.Entry) bool {
 	}
 	source := p.results[key{Source, spec.Aggregate, spec.File}]
 	return source.Action == Added && source.Version == 1
+}
+
+// dateFromSource makes `ebb status` report the events since a source was added, if next is among its first destinations and
+// comes later than the source. Nothing has delivered those events, and their rows are too new for a backfill.
+func (p *pass) dateFromSource(next *sagastore.Version) {
+	added := p.registered.First(next.Aggregate, func(*sources.Spec) bool { return true })
+	if added == nil || next.Removed || !p.isAmongFirst(next) {
+		return
+	}
+	if next.RefusedSince == nil || next.RefusedSince.After(added.AppliedAt) {
+		next.RefusedSince = new(added.AppliedAt)
+	}
+}
+
+// isAmongFirst reports whether the source of next has never had a destination. For a real one, trials do not count.
+func (p *pass) isAmongFirst(next *sagastore.Version) bool {
+	return !slices.ContainsFunc(p.history.Versions, func(earlier *sagastore.Version) bool {
+		return earlier.Aggregate == next.Aggregate && (!endpoint.IsTrial(earlier) || endpoint.IsTrial(next))
+	})
 }

@@ -2,6 +2,7 @@ package apply_test
 
 import (
 	"context"
+	"strings"
 	"sync/atomic"
 	"testing"
 
@@ -54,4 +55,45 @@ func TestRun_FirstDestinationsMissNoRowOfARunningService(t *testing.T) {
 	}
 	require.EqualValues(t, 10, starts["room"], "it starts with its source")
 	require.Equal(t, end.Load(), starts["survey"], "a later destination receives no history")
+}
+
+// missesEventsSinceSource reports whether the first version of a destination counts all events of source booking as missed.
+func (p *project) missesEventsSinceSource(name string) bool {
+	p.t.Helper()
+	set, err := p.cfg.Store.Registry.Sources(p.t.Context())
+	require.NoError(p.t, err)
+	versions, err := p.cfg.Store.Registry.Versions(p.t.Context())
+	require.NoError(p.t, err)
+	period, found := sagastore.UnroutedPeriodOf(sagastore.Latest(versions)[name], versions)
+	return found && period.From.Equal(set.Get("booking").AppliedAt)
+}
+
+func TestRun_FirstDestinationsMissTheEventsSinceAnEarlierSource(t *testing.T) {
+	t.Parallel()
+	p := newProject(t)
+	p.saveSource("booking", tableSource("booking"))
+	p.apply()
+	p.saveDestination("room", "booking", "/rooms")
+	p.saveDestination("charge", "booking", "/charges")
+	p.apply()
+	p.saveDestination("survey", "booking", "/surveys")
+	p.apply()
+	require.True(t, p.missesEventsSinceSource("room"))
+	require.True(t, p.missesEventsSinceSource("charge"))
+	require.False(t, p.missesEventsSinceSource("survey"), "the source has had destinations")
+}
+
+func TestRun_FirstRealDestinationMissesTheEventsOfATrial(t *testing.T) {
+	t.Parallel()
+	p := newProject(t)
+	p.saveSource("booking", tableSource("booking"))
+	save(t, p.cfg.Destinations, "trial", strings.Replace(destination("trial", "booking", "/echo"), "//api", "//echo.invalid", 1))
+	p.apply()
+	require.False(t, p.missesEventsSinceSource("trial"), "it starts with its source")
+
+	p.delete(p.cfg.Destinations, "trial")
+	p.saveDestination("charge", "booking", "/charges")
+	p.cfg.Prune = true
+	require.Contains(t, p.apply(), "destination charge added")
+	require.True(t, p.missesEventsSinceSource("charge"))
 }

@@ -66,7 +66,7 @@ func (c *catalog) deliversCreates(source string) bool {
 }
 
 // isUnrouted reports whether a cancel was written while its source had no destination, because the first files were
-// refused. Its create has had no effect either. Their consumers may still read it, because they start a little early.
+// refused or absent. Its create has had no effect either. Their consumers may still read it, because they start a little early.
 func (c *catalog) isUnrouted(cancel *Cancel) bool {
 	c.mu.RLock()
 	at := c.planTime(&Event{Aggregate: cancel.Aggregate, CreatedAt: cancel.at.Time(), Origin: cancel.origin})

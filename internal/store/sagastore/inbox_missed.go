@@ -12,9 +12,9 @@ import (
 	"github.com/ebbline/ebb/internal/process/pgsession"
 )
 
-// Missed describes events that a destination did not receive, because its file was refused or held back, it
-// was removed for a while, or it did not subscribe to them. An event that had no destination at all is a dead
-// letter instead, unless it belongs to an [UnroutedPeriod].
+// Missed describes events that a destination did not receive, because its file was refused, held back or later
+// than its source, it was removed for a while, or it did not subscribe to them. An event that had no destination at all
+// is a dead letter instead, unless it belongs to an [UnroutedPeriod].
 type Missed struct {
 	Destination string `db:"-"`
 	Source      string `db:"-"`
@@ -104,7 +104,7 @@ type interruption struct {
 	unrouted bool
 }
 
-// UnroutedPeriod is the time in which a source had no destination, because the files of its first ones were refused.
+// UnroutedPeriod is the time in which a source had no destination, because the files of its first ones were refused or absent.
 // Nothing stores the events of such a source. The consumers of those destinations therefore read them from the topic
 // before they start, and store them without sagas.
 type UnroutedPeriod struct {
@@ -127,7 +127,7 @@ func UnroutedPeriodOf(first *Version, versions []*Version) (period UnroutedPerio
 	return period, true
 }
 
-// endsUnroutedPeriod reports whether the file of v was refused at a time when its source had never had a destination.
+// endsUnroutedPeriod reports whether the file of v was refused or absent at a time when its source had never had a destination.
 func endsUnroutedPeriod(v *Version, versions []*Version) bool {
 	return v.RefusedSince != nil && !slices.ContainsFunc(versions, func(other *Version) bool {
 		return other.Aggregate == v.Aggregate && other.AppliedAt.Before(*v.RefusedSince)

@@ -48,8 +48,9 @@ type Version struct {
 	AppliedAt time.Time
 	// Watermark holds the end offsets of the destination's topic at AppliedAt, or nil if unknown.
 	Watermark *Watermark
-	// RefusedSince is when the file was first refused or held back, or nil. The events from then until
-	// AppliedAt count as [Missed], if their type is new to the destination.
+	// RefusedSince is when the file was first refused or held back, or nil. For the first destinations of a source that was
+	// added without them, it is no later than that. The events from then until AppliedAt count as [Missed], if their type is
+	// new to the destination.
 	RefusedSince *time.Time
 	// StartsWithSource makes [Registry.Register] give the version the watermark of its source's latest version. The destination
 	// then also receives the records since that version. It is not stored.

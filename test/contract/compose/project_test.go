@@ -238,6 +238,7 @@ func (h *hotel) addHandler(t *testing.T) {
 		echo '  - handlers/visas/compose.yml' >>docker-compose.yml`)
 	h.addFiles(t)
 	h.run(t, deployScript)
+	h.run(t, "ebb replay visas --accept-loss --reason 'the earlier guest was a trial' --yes")
 	h.registerGuest(t, "edsger")
 	h.awaitOutput(t, "ebb saga show guest/edsger", "visas", "Done")
 
