@@ -194,10 +194,9 @@ func AcceptedGaps(ctx context.Context, db pgsession.Database) (Gaps, error) {
 	return readGaps(ctx, db, "resolution = 'accepted'")
 }
 
-// RecentlyClosed returns the gaps of all streams that were closed in the last week, oldest first. It omits those that
-// an operator has requested, because they show no fault.
+// RecentlyClosed returns the gaps of all streams that were closed in the last week, oldest first.
 func RecentlyClosed(ctx context.Context, db pgsession.Database) (Gaps, error) {
-	return readGaps(ctx, db, fmt.Sprintf("closed_at > statement_timestamp() - interval '7 days' AND cause <> '%s'", Requested))
+	return readGaps(ctx, db, "closed_at > statement_timestamp() - interval '7 days'")
 }
 
 // Backfills returns the gaps of the finished backfills of all sources, oldest first. It omits those that the removal

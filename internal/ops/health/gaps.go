@@ -100,10 +100,11 @@ func (r *round) waitingEvents(source string) int {
 	return 0
 }
 
-// lastRepaired returns when the last of the gaps was repaired, or the zero time. Accepting a loss repairs nothing.
+// lastRepaired returns when the last of the gaps was repaired, or the zero time. Accepting a loss repairs nothing, and a
+// gap that an operator has requested shows no fault.
 func lastRepaired(gaps cdc.Gaps) (last time.Time) {
 	for _, g := range gaps {
-		if g.Resolution == cdc.Repaired && g.ClosedAt.After(last) {
+		if g.Resolution == cdc.Repaired && g.Cause != cdc.Requested && g.ClosedAt.After(last) {
 			last = g.ClosedAt
 		}
 	}
