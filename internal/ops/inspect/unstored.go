@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/ebbline/ebb/internal/cdc"
+	"github.com/ebbline/ebb/internal/ops/backfill"
 	"github.com/ebbline/ebb/internal/sources"
 	"github.com/ebbline/ebb/internal/store/sagastore"
 	"github.com/ebbline/ebb/internal/wording"
@@ -145,6 +146,8 @@ type trace struct {
 	// deadLetter has the ID, code, reason and resolution of its record's latest dead letter. It is zero if there is none.
 	deadLetter DeadLetter
 	horizon    time.Time
+	// mayBeUndecided is set if the topic lacks the event, and no operator has decided about the source's earlier rows.
+	mayBeUndecided bool
 }
 
 const traceSQL = `SELECT
@@ -169,7 +172,16 @@ func (s *originSearch) readTrace(ctx context.Context, seen sighting) (t trace, e
 	if err != nil {
 		return t, fmt.Errorf("find event: %w", err)
 	}
-	return t, nil
+	if t.stored || seen.inTopic() {
+		return t, nil
+	}
+	set, err := s.Store.Registry.Sources(ctx)
+	if err != nil {
+		return t, err
+	}
+	question, err := backfill.Open(ctx, s.Pool, set, s.source.Aggregate)
+	t.mayBeUndecided = question != nil
+	return t, err
 }
 
 func (s *originSearch) fateOf(seen sighting, t trace, known cdc.Gaps) fate {
@@ -194,6 +206,12 @@ func (s *originSearch) fateOf(seen sighting, t trace, known cdc.Gaps) fate {
 		return fate{
 			why:  "is in " + s.source.Outbox.Table + " but was never delivered: " + known[0].Reason,
 			next: suggest.Run(suggest.Recover(source)),
+		}
+	case t.mayBeUndecided:
+		return fate{
+			why: "is in " + s.source.Outbox.Table + ", but neither stored nor among the topic's latest records: " +
+				"it may be one of the rows from before the source, which wait for a decision",
+			next: suggest.Run(suggest.BackfillAll(source).DryRun()), expected: true,
 		}
 	case !seen.inTopic():
 		return fate{

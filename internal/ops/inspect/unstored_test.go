@@ -84,8 +84,11 @@ func TestWhy_ExplainsEventsThatAreNotStored(t *testing.T) {
 	requireWhy("103", "needs no delivery", "")
 	requireWhy("order/queued", "no consumer has read it yet", "ebb status")
 	requireWhy("900", "is in public.messages, but neither stored nor", "ebb recover --source order --dry-run")
+	_, err = env.Pool.Exec(ctx, "UPDATE ebb.sources SET prior_rows = 1")
+	require.NoError(t, err)
 
 	apply("canceled_by: Canceled")
+	requireWhy("900", "rows from before the source", "ebb source backfill order --all --dry-run")
 	requireWhy("paid", "Canceled event 102 of order paid is dead letter 1", "ebb dlq retry 1")
 
 	gap := cdc.Gap{Source: "order", Cause: cdc.RecordsExpired, Reason: "Kafka deleted records", Aggregates: []string{"pruned"}}
