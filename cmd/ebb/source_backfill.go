@@ -96,8 +96,10 @@ type backfillPlan struct {
 	Source string `json:"source"`
 	// Undecided describes the rows. It is empty if the source has no open question.
 	Undecided string `json:"undecided,omitempty"`
-	// DecidedAt is when an operator answered the question, or zero.
+	// DecidedAt is when an operator decided about rows that the command would send, or zero.
 	DecidedAt time.Time `json:"decidedAt,omitzero"`
+	// Destinations holds those of the source that call an API.
+	Destinations []string `json:"destinations,omitempty"`
 	// Result is nil for --none.
 	Result *recovery.StreamResult `json:"result,omitempty"`
 }
@@ -106,12 +108,12 @@ type backfillPlan struct {
 func (p backfillPlan) warnings() []string {
 	const risk = "; if your own code has handled a row that is sent now, its calls are made twice"
 	switch {
-	case p.Undecided != "":
-		return nil
-	case p.DecidedAt.IsZero():
+	case !p.DecidedAt.IsZero():
+		return []string{"an operator already decided about the earlier rows at " + formatTime(p.DecidedAt) + risk}
+	case p.Undecided == "":
 		return []string{"no rows of source " + p.Source + " wait for a decision" + risk}
 	}
-	return []string{"an operator already decided about the earlier rows at " + formatTime(p.DecidedAt) + risk}
+	return nil
 }
 
 // readQuestion returns a plan without a result.
@@ -124,12 +126,20 @@ func (c *sourceBackfillCmd) readQuestion(e *env, s *service.Session) (plan backf
 	if !slices.Contains(set.Names(), c.Name) {
 		return plan, fmt.Errorf("%w: %s; see `ebb source list`", sagastore.ErrNoSource, c.Name)
 	}
+	versions, err := s.Store.Registry.Versions(e.ctx)
+	if err != nil {
+		return plan, err
+	}
+	plan.Destinations = recovery.BackfillDestinations(versions, c.Name)
 	q, err := backfill.Open(e.ctx, s.Pool, set, c.Name)
 	if err != nil {
 		return plan, err
 	}
 	if q != nil {
 		plan.Undecided = q.String()
+		if !c.None && q.Overrules(c.Since) {
+			plan.DecidedAt = q.DecidedAt
+		}
 		return plan, nil
 	}
 	plan.DecidedAt, err = backfill.AnsweredAt(e.ctx, s.Pool, c.Name)
@@ -215,6 +225,7 @@ func printBackfillPlan(w io.Writer, plan backfillPlan) {
 	if plan.Result == nil {
 		return
 	}
+	printLine(w, "", "destinations", strings.Join(plan.Destinations, ", "))
 	printBackfillResult(w, plan.Result)
 	printWarnings(w, plan.warnings())
 }

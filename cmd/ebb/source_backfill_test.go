@@ -49,9 +49,17 @@ func (s lateSource) backfill(status int, args ...string) string {
 
 func (s lateSource) applyDestination() {
 	s.t.Helper()
-	dir := dirWith(s.t, string(project.EchoDestination("echo", "booking", "placed")))
-	s.run(exitOK, "apply", "--sources", s.sources, "--destinations", dir)
+	s.applyEcho("https://api.example.com")
 }
+
+// applyEcho applies the file of a trial destination, with a base_url.
+func (s lateSource) applyEcho(baseURL string) {
+	s.t.Helper()
+	file := strings.Replace(string(project.EchoDestination("echo", "booking", "placed")), trialURL, baseURL, 1)
+	s.run(exitOK, "apply", "--sources", s.sources, "--destinations", dirWith(s.t, file))
+}
+
+const trialURL = "http://echo.invalid"
 
 func TestSourceBackfill_SendsRowsSinceATime(t *testing.T) {
 	t.Parallel()
@@ -65,14 +73,16 @@ func TestSourceBackfill_SendsRowsSinceATime(t *testing.T) {
 	require.Contains(t, status, "Earlier rows not delivered")
 	require.Contains(t, status, "ebb source backfill booking --since TIME")
 	require.Contains(t, s.backfill(exitUsage, "--all", "--dry-run"), "has no destination")
+	s.applyEcho(trialURL)
+	require.Contains(t, s.backfill(exitUsage, "--all", "--reason", "only a trial", "--yes"), "has no destination")
 	s.applyDestination()
 
 	const since = "--since=2026-01-01T10:00:00Z"
 	s.backfill(exitUsage, "--reason", "no answer", "--yes")
 	s.backfill(exitUsage, since, "--none", "--reason", "two answers", "--yes")
 	s.backfill(exitUsage, "--since", time.Now().Add(time.Hour).Format(time.RFC3339), "--dry-run")
-	const preview = "rows to send: 2, of 2 bookings\n  moved: 1\n  placed: 1\nwritten: from 2026-01-01 10:00:00Z to 2026-01-01 11:00:00Z\n" +
-		"bookings whose earlier rows stay unsent: 1\n"
+	const preview = "destinations: echo\nrows to send: 2, of 2 bookings\n  moved: 1\n  placed: 1\n" +
+		"written: from 2026-01-01 10:00:00Z to 2026-01-01 11:00:00Z\nbookings whose earlier rows stay unsent: 1\n"
 	require.Contains(t, s.backfill(exitOK, since, "--dry-run"), preview)
 	require.Contains(t, s.backfill(exitUsage, since, "--reason", "not confirmed"), preview)
 

@@ -4,10 +4,10 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"maps"
 	"slices"
 	"time"
 
+	"github.com/ebbline/ebb/internal/destinations/endpoint"
 	"github.com/ebbline/ebb/internal/store/sagastore"
 )
 
@@ -21,8 +21,20 @@ func (p *SourcePlan) PreviewBackfill(ctx context.Context) *StreamResult {
 	return p.stream.close(err)
 }
 
-// checkBackfillDestinations returns an error if a source to backfill has no destination. Its rows would count as delivered,
-// although nothing had received them.
+// BackfillDestinations returns the sorted names of a source's active destinations, except for trials.
+func BackfillDestinations(versions []*sagastore.Version, source string) []string {
+	var names []string
+	for name, v := range sagastore.Latest(versions) {
+		if v.Aggregate == source && !v.Removed && !endpoint.IsTrial(v) {
+			names = append(names, name)
+		}
+	}
+	slices.Sort(names)
+	return names
+}
+
+// checkBackfillDestinations returns an error if a source to backfill has no destination, or only trials. Its rows would count
+// as delivered, although no API had received them.
 func (c Config) checkBackfillDestinations(ctx context.Context) error {
 	if len(c.Stream.Backfill) == 0 {
 		return nil
@@ -31,11 +43,10 @@ func (c Config) checkBackfillDestinations(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	latest := slices.Collect(maps.Values(sagastore.Latest(versions)))
 	for _, source := range c.Stream.Backfill {
-		if !slices.ContainsFunc(latest, func(v *sagastore.Version) bool { return v.Aggregate == source && !v.Removed }) {
-			return fmt.Errorf("%w: source %s has no destination, so its rows would go nowhere; apply its destination files first",
-				ErrInvalid, source)
+		if len(BackfillDestinations(versions, source)) == 0 {
+			return fmt.Errorf("%w: source %s has no destination that calls an API, so its rows would go nowhere; "+
+				"apply its destination files first", ErrInvalid, source)
 		}
 	}
 	return nil

@@ -120,6 +120,7 @@ func TestBackfill_HoldsWhatOtherRowsMakeDoubtful(t *testing.T) {
 
 	out := s.repair(backfillLastHour)
 	requireHeld(t, out, 3, "a later event of the aggregate has been processed (Canceled)")
+	require.Equal(t, 1, out.Backfill.Rows, "held rows are not sent")
 	require.Contains(t, out.Held[1].Reason, "the backfill leaves out a row")
 	require.Contains(t, out.Held[2].Reason, "a later event of the aggregate has been processed (Due)")
 	s.requireCalls("shipment plain")
@@ -127,6 +128,26 @@ func TestBackfill_HoldsWhatOtherRowsMakeDoubtful(t *testing.T) {
 
 	s.releaseHeld("canceled")
 	s.requireCalls("shipment plain") // even a careless release does not charge the canceled order
+}
+
+func TestBackfill_HoldsWhatAnotherSourceMayHaveDelivered(t *testing.T) {
+	t.Parallel()
+	s := setupLateShop(t, priorRow{10, "1", "Placed", "delivered"}, priorRow{-10, "2", "Placed", "after the removal"})
+	former, err := sources.Parse("nine.yaml", []byte(strings.Replace(s.file, "aggregate: order", "aggregate: nine\naggregate_value: order", 1)))
+	require.NoError(t, err)
+	_, err = s.store.Registry.RegisterSource(t.Context(), former)
+	require.NoError(t, err)
+	_, err = s.store.Registry.RemoveSource(t.Context(), "nine")
+	require.NoError(t, err)
+	require.Contains(t, s.question(), "source nine read that table until")
+	require.Zero(t, s.previewBackfill(backfillAll).HeldCount, "a source without a destination has delivered nothing")
+
+	s.subscribe("charge", "nine", "Placed")
+	preview := s.previewBackfill(backfillAll)
+	require.Equal(t, 1, preview.Backfill.Rows)
+	require.Equal(t, 1, preview.HeldCount)
+	require.Equal(t, "1", preview.Held[0].AggregateID)
+	require.Contains(t, preview.Held[0].Reason, "source nine")
 }
 
 func TestBackfill_IsFinishedAfterAnInterruption(t *testing.T) {

@@ -32,6 +32,10 @@ type Question struct {
 	// RemovedAt is when the source was first removed since then, and ResumedAt when it was last added again. Both are zero
 	// unless rows of that period are unaccounted for.
 	RemovedAt, ResumedAt time.Time
+	// Predecessors holds the other sources that may have delivered the rows that Added has counted.
+	Predecessors []sources.Predecessor
+	// DecidedAt is when an operator answered an earlier question about the same table, or zero.
+	DecidedAt time.Time
 
 	// firstAdded is when the source began to read its current table.
 	firstAdded time.Time
@@ -91,6 +95,12 @@ func find(set sources.Set, source string, after time.Time) *Question {
 	if q.AskedAt().IsZero() || previous.Removed {
 		return nil
 	}
+	if q.Added != nil {
+		q.Predecessors = set.Predecessors(q.Added.Spec)
+	}
+	if after.After(q.firstAdded) {
+		q.DecidedAt = after
+	}
 	return &q
 }
 
@@ -110,8 +120,8 @@ func (q *Question) AskedAt() time.Time {
 func (q *Question) String() string {
 	var clauses []string
 	if v := q.Added; v != nil {
-		clauses = append(clauses, fmt.Sprintf("table %s already had %s when the source was added at %s, and Ebb has not delivered %s",
-			v.Outbox.Table, wording.Quantity(v.PriorRows, "row"), formatTime(v.AppliedAt), wording.Agree(v.PriorRows, "it", "them")))
+		clauses = append(clauses, fmt.Sprintf("table %s already had %s when the source was added at %s, %s",
+			v.Outbox.Table, wording.Quantity(v.PriorRows, "row"), formatTime(v.AppliedAt), q.describeDelivery()))
 		if !v.Fields.Aggregate.IsZero() {
 			clauses = append(clauses, "some may belong to other aggregate types")
 		}
@@ -120,7 +130,33 @@ func (q *Question) String() string {
 		clauses = append(clauses,
 			"it was removed and added again, so rows written until "+formatTime(q.ResumedAt)+" may not have been delivered")
 	}
+	if !q.DecidedAt.IsZero() {
+		clauses = append(clauses, "an operator decided about the older rows at "+formatTime(q.DecidedAt))
+	}
 	return strings.Join(clauses, "; ")
+}
+
+// describeDelivery says what Ebb has done with the rows that Added has counted.
+func (q *Question) describeDelivery() string {
+	them := wording.Agree(q.Added.PriorRows, "it", "them")
+	if len(q.Predecessors) == 0 {
+		return "and Ebb has not delivered " + them
+	}
+	var readers []string
+	for _, former := range q.Predecessors {
+		if former.Until.IsZero() {
+			readers = append(readers, "source "+former.Aggregate+" also reads that table")
+		} else {
+			readers = append(readers, "source "+former.Aggregate+" read that table until "+formatTime(former.Until))
+		}
+	}
+	return "but " + wording.List(readers) + ", so Ebb may have delivered " + them
+}
+
+// Overrules reports whether a backfill from a time includes rows about which an operator has decided. The time is zero for
+// all rows.
+func (q *Question) Overrules(since time.Time) bool {
+	return !q.DecidedAt.IsZero() && since.Before(q.firstAdded)
 }
 
 func formatTime(t time.Time) string { return t.UTC().Format(time.DateTime) + "Z" }

@@ -38,6 +38,8 @@ func TestFind(t *testing.T) {
 	const (
 		first = "table public.a already had 1,200 rows when the source was added at 2026-01-01 00:00:00Z, and Ebb has not delivered them"
 		again = "it was removed and added again, so rows written until 2026-01-04 00:00:00Z may not have been delivered"
+
+		decided = "an operator decided about the older rows at 2026-01-02 00:00:00Z"
 	)
 	for name, c := range map[string]struct {
 		days       string
@@ -53,7 +55,7 @@ func TestFind(t *testing.T) {
 		"replaced by an empty table": {days: "A-b"},
 		"added again":                {days: "aa-a", want: again},
 		"added again, and answered":  {days: "aa-A", answeredAt: day(4)},
-		"answered, and added again":  {days: "Aa-A", answeredAt: day(1), want: again},
+		"answered, and added again":  {days: "Aa-A", answeredAt: day(1), want: again + "; " + decided},
 		"added again without answer": {days: "Aa-A", want: first + "; " + again},
 	} {
 		got := ""
@@ -91,5 +93,29 @@ func TestQuestion_OffersTheAnswersThatTheTableAllows(t *testing.T) {
 			}
 		}
 		require.Equal(t, c.want, flags, name)
+	}
+}
+
+func TestQuestion_KnowsWhichBackfillOverrulesADecision(t *testing.T) {
+	t.Parallel()
+	q := find(history("Aa-A"), "booking", day(1))
+	require.True(t, q.Overrules(time.Time{}))
+	require.False(t, q.Overrules(q.missedSince()))
+	require.False(t, find(history("Aa-A"), "booking", time.Time{}).Overrules(time.Time{}))
+}
+
+func TestQuestion_NamesTheSourceThatReadItsTableBefore(t *testing.T) {
+	t.Parallel()
+	for days, want := range map[string]string{
+		"aa-":  "but source nine read that table until 2026-01-03 00:00:00Z, so Ebb may have delivered them",
+		"a-a-": "but source nine read that table until 2026-01-04 00:00:00Z, so Ebb may have delivered them",
+		"a":    "but source nine also reads that table, so Ebb may have delivered them",
+		"b-":   "and Ebb has not delivered them",
+	} {
+		former := history(days)
+		for _, v := range former {
+			v.Aggregate = "nine"
+		}
+		require.Contains(t, find(append(history("A"), former...), "booking", time.Time{}).String(), want, days)
 	}
 }

@@ -10,11 +10,13 @@ import (
 	"github.com/jackc/pgx/v5/pgtype/zeronull"
 
 	"github.com/ebbline/ebb/internal/cdc"
+	"github.com/ebbline/ebb/internal/destinations/endpoint"
 	"github.com/ebbline/ebb/internal/sources"
+	"github.com/ebbline/ebb/internal/store/sagastore"
 )
 
 // Backfill describes the prior rows that an operator has asked for. It counts those that Ebb has no record of and that can
-// cause calls, whether they are sent or held.
+// cause calls, unless they are held.
 type Backfill struct {
 	// Since is the time of the oldest row to send, or zero for all rows.
 	Since time.Time `json:"since,omitzero"`
@@ -48,7 +50,7 @@ func (b *Backfill) includes(r row) bool {
 func (b *Backfill) count(rows []row) {
 	before := b.Rows
 	for _, r := range rows {
-		if r.isBackfilled() {
+		if r.isBackfilled() && r.holdReason == "" {
 			b.countRow(r)
 		}
 	}
@@ -119,6 +121,33 @@ func mayPreclude(earlier, r row, spec *sources.Spec) bool {
 	rule := spec.UniqueBy[r.Type]
 	mayRepeat := earlier.Type == r.Type && (rule.Once || !rule.Path.IsZero())
 	return mayRepeat || slices.Contains(spec.CreatedBy, r.Type) || slices.Contains(spec.CanceledBy, earlier.Type)
+}
+
+// findPredecessors returns the other sources that have read the source's rows, and have had a destination for them.
+func (s *sourceStream) findPredecessors(ctx context.Context) ([]sources.Predecessor, error) {
+	versions, err := s.cfg.Store.Registry.Versions(ctx)
+	if err != nil {
+		return nil, err
+	}
+	return slices.DeleteFunc(s.cfg.Sources.Predecessors(s.spec), func(former sources.Predecessor) bool {
+		return !slices.ContainsFunc(versions, func(v *sagastore.Version) bool {
+			return v.Aggregate == former.Aggregate && !endpoint.IsTrial(v)
+		})
+	}), nil
+}
+
+// findPredecessorReason returns the reason to hold the rows of one aggregate if another source may have delivered one of
+// them, or "". Consumers would not recognize the copy, because each source has its own events.
+func (p *Plan) findPredecessorReason(rows []row) string {
+	for _, former := range p.predecessors {
+		for _, r := range rows {
+			earliest, _ := r.timeBounds(p.outbox)
+			if r.isBackfilled() && former.MayHaveRead(earliest) {
+				return "source " + former.Aggregate + " has read this table, and may have delivered a row of this aggregate"
+			}
+		}
+	}
+	return ""
 }
 
 // mayBeBackfilledAndExpired reports whether an earlier backfill may have sent a prior row, whose event retention has deleted

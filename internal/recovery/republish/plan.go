@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/ebbline/ebb/internal/cdc"
+	"github.com/ebbline/ebb/internal/sources"
 	"github.com/ebbline/ebb/internal/store/sagastore"
 )
 
@@ -41,6 +42,8 @@ type Plan struct {
 	lost    sagastore.LostPeriod
 	// earlierBackfills holds the gaps of the source's finished backfills.
 	earlierBackfills cdc.Gaps
+	// predecessors holds the other sources that may have delivered the prior rows.
+	predecessors []sources.Predecessor
 	// firstAdded is when the source was first registered. It precedes outbox.Start only if the source was
 	// removed and added again.
 	firstAdded time.Time
@@ -97,7 +100,7 @@ func (p *Plan) mayHaveBeenSent(r row) bool {
 // excluded, unless a backfill leaves them out. If one new row is not safe to send, all of them are held, so that none
 // overtakes another.
 func (p *Plan) decide(rows []row) {
-	reason := p.findHoldReason(rows)
+	reason := cmp.Or(p.findPredecessorReason(rows), p.findHoldReason(rows))
 	if reason == "" && p.Backfill != nil {
 		reason = p.Backfill.findHoldReason(rows, p.outbox.Spec)
 	}

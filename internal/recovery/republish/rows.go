@@ -117,6 +117,10 @@ func (s *sourceStream) plan(ctx context.Context, c *comparison, horizon time.Tim
 		return err
 	}
 	s.Report.earlierBackfills = backfills.Of(s.spec.Aggregate)
+	s.Report.predecessors, err = s.findPredecessors(ctx)
+	if err != nil {
+		return err
+	}
 	s.Report.lost, err = s.cfg.lostPeriod(ctx, s.spec.Aggregate)
 	if err != nil {
 		return err
