@@ -94,7 +94,7 @@ func TestSourceBackfill_SendsRowsSinceATime(t *testing.T) {
 	require.NotContains(t, s.run(exitOK, "apply", "--sources", s.sources), count)
 	require.NotContains(t, s.run(exitFailed, "status"), "Earlier rows") // no service is running
 	require.Contains(t, s.backfill(exitOK, since, "--reason", "repeated", "--yes"), "rows sent: 0,")
-	require.Regexp(t, `(?s)rows to send: 1,.*are made twice`, s.backfill(exitOK, "--all", "--dry-run"))
+	require.Regexp(t, `(?s)rows to send: 0,.*held for your decision: 1\n.*are made twice`, s.backfill(exitOK, "--all", "--dry-run"))
 }
 
 func TestSourceBackfill_OffersAllOrNoneWithoutATimeZone(t *testing.T) {

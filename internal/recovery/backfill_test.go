@@ -133,7 +133,8 @@ func TestBackfill_HoldsWhatOtherRowsMakeDoubtful(t *testing.T) {
 func TestBackfill_HoldsWhatAnotherSourceMayHaveDelivered(t *testing.T) {
 	t.Parallel()
 	s := setupLateShop(t, priorRow{10, "1", "Placed", "delivered"}, priorRow{-10, "2", "Placed", "after the removal"})
-	former, err := sources.Parse("nine.yaml", []byte(strings.Replace(s.file, "aggregate: order", "aggregate: nine\naggregate_value: order", 1)))
+	file := strings.Replace(s.file, "aggregate: order", "aggregate: nine\naggregate_value: order", 1)
+	former, err := sources.Parse("nine.yaml", []byte(file))
 	require.NoError(t, err)
 	_, err = s.store.Registry.RegisterSource(t.Context(), former)
 	require.NoError(t, err)
