@@ -48,6 +48,10 @@ func (a *Aggregate) CancelInDoubt(env Env, limit int64, reason string, lost Lost
 
 // markInDoubt marks the steps that may have been sent in the lost period.
 func (s *Saga) markInDoubt(env Env, lost LostPeriod, delayed delayedSteps) {
+	// No key is older than its event, however far the lost period reaches back.
+	if written := s.ID.Time(); !written.IsZero() && At(written) < lost.Until {
+		lost.From = max(lost.From, At(written))
+	}
 	if s.LostUntil == 0 || lost.From < s.LostFrom { // an undo may still date from an earlier loss
 		s.LostFrom = lost.From
 	}

@@ -221,7 +221,8 @@ func TestRefusedSource_ReportsACanceledShipmentUntilItsLossIsAccepted(t *testing
 	missed := s.awaitMissed(4)
 	require.Regexp(t, "capture missed 1 event .* kept; they cannot be replayed", missed[3].Message)
 	for _, f := range missed {
-		s.answer(f, 1)
+		acceptLoss := len(f.Fix.Choice.Answers) - 1
+		s.answer(f, acceptLoss)
 	}
 	s.awaitStatus(0, "")
 	require.Empty(t, s.ledger.Accounts())
