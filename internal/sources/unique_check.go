@@ -37,7 +37,7 @@ func (s *Spec) CheckUniqueBy() []yamlfile.Problem {
 		case !s.HasRule(eventType):
 			message := "unique_by is required for the cancel event " + eventType + ", so that a repeated row is not taken for another cancel"
 			problems = append(problems, yamlfile.ProblemAt(s.File, s.canceledByPos, message, s.SuggestRule(eventType, others)))
-		case s.UniqueBy[eventType].mergesCancels() && s.hasRepeatableCreate():
+		case !s.SeparatesAttempts(s.UniqueBy[eventType]):
 			problems = append(problems, s.ignoredCancelProblem(eventType))
 		}
 	}
@@ -68,17 +68,36 @@ func (s *Spec) ruleChoices(eventType string) string {
 	case !slices.Contains(s.CanceledBy, eventType):
 		return byPath + byID
 	case s.AllowsSecondAttempts():
-		return "the path of the attempt's ID, such as $.attemptId, " + byID
+		return "the path of the attempt's ID, such as $.attemptId, which must be the rule of each create too, " + byID
 	}
 	return "once, because there is only one create to cancel"
 }
 
-// mergesCancels reports whether the rule can take the cancels of two attempts for the same event.
+// SeparatesAttempts reports whether a cancel's rule tells the cancels of two attempts apart, for each type of create that
+// can repeat. Only id and the create's own path do. Both cancels may have the same value at any other path, such as $.reason.
+func (s *Spec) SeparatesAttempts(cancel UniqueRule) bool {
+	if cancel.String() == UniqueID {
+		return true
+	}
+	for _, create := range s.CreatedBy {
+		if s.canRepeat(create) && !cancel.namesAttemptOf(s.UniqueBy[create]) {
+			return false
+		}
+	}
+	return true
+}
+
+// namesAttemptOf reports whether a cancel with the rule r names the attempt of a create with the given rule.
+func (r UniqueRule) namesAttemptOf(create UniqueRule) bool {
+	return r.CanNameAttempt() && r.String() == create.String()
+}
+
+// mergesCancels reports whether the rule takes two cancels with equal payloads for the same event, without reading an ID.
 func (r UniqueRule) mergesCancels() bool { return r.Once || r.String() == "$" }
 
-// hasRepeatableCreate reports whether some type of create has a rule other than once.
-func (s *Spec) hasRepeatableCreate() bool {
-	return slices.ContainsFunc(s.CreatedBy, func(eventType string) bool { return s.HasRule(eventType) && !s.UniqueBy[eventType].Once })
+// canRepeat reports whether an event type has a rule other than once.
+func (s *Spec) canRepeat(eventType string) bool {
+	return s.HasRule(eventType) && !s.UniqueBy[eventType].Once
 }
 
 func (s *Spec) ignoredCancelProblem(cancelType string) yamlfile.Problem {
@@ -101,13 +120,9 @@ func (s *Spec) CancelsNameAttempts() bool {
 // CreatesNamedBy returns the create types that have the same path in unique_by as a cancel type. Such a cancel
 // is meant for the create with the same value.
 func (s *Spec) CreatesNamedBy(cancelType string) []string {
-	rule := s.UniqueBy[cancelType]
-	if !rule.CanNameAttempt() {
-		return nil
-	}
 	var named []string
 	for _, create := range s.CreatedBy {
-		if s.UniqueBy[create].String() == rule.String() {
+		if s.UniqueBy[cancelType].namesAttemptOf(s.UniqueBy[create]) {
 			named = append(named, create)
 		}
 	}
@@ -119,7 +134,7 @@ func (s *Spec) CreatesNamedBy(cancelType string) []string {
 // Several types of create that each happen once are usually two names of one event, as during a rename. Only if they
 // are not, a cancel needs a rule that tells their attempts apart.
 func (s *Spec) Warnings() []yamlfile.Problem {
-	if len(s.CreatedBy) < 2 || s.hasRepeatableCreate() {
+	if len(s.CreatedBy) < 2 || slices.ContainsFunc(s.CreatedBy, s.canRepeat) {
 		return nil
 	}
 	var warnings []yamlfile.Problem

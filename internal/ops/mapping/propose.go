@@ -156,7 +156,7 @@ func proposeForCancel(spec *sources.Spec, rows []row) (rule sources.UniqueRule, 
 	}
 	for _, create := range spec.CreatedBy {
 		rule := spec.UniqueBy[create]
-		if rule.CanNameAttempt() && len(rows) > 0 && fits(rule, rows) {
+		if rule.CanNameAttempt() && spec.SeparatesAttempts(rule) && len(rows) > 0 && fits(rule, rows) {
 			return rule, "all recent rows name the attempt that they cancel", true
 		}
 	}
