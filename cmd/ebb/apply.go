@@ -72,7 +72,8 @@ A file that both drops and adds an event type is refused without --prune, once i
 has had a successful call. Open orders could get its call twice, or not at all. See docs/recipes/move-a-call.md for a
 safe way to move a call.
 
-A dry run also fails if a source's mapping matches none of its recent rows. Without --dry-run, that is only a warning.
+A source's file is refused if its mapping matches none of the recent rows, while that of the active version matches some.
+Any other mapping that matches none fails a dry run, and is only a warning without --dry-run.
 
 Examples:
 

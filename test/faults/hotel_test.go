@@ -18,6 +18,8 @@ import (
 const (
 	placedType   = "booking.placed"
 	canceledType = "booking.canceled"
+	// firstReference is the reference of a hotel's first booking.
+	firstReference = "bk-00001"
 )
 
 // event is an outbox row that the service has written. A restore or pruning may have removed it.
@@ -136,6 +138,9 @@ func (h *hotel) publish(tx pgx.Tx, e *event) {
 	h.t.Helper()
 	b := e.booking
 	body := map[string]any{"reference": b.reference, "guest": "guest-" + b.reference, "total": "120.50", "blocked": b.blocked}
+	if b.reference == firstReference {
+		body["name"] = e.name // see mapWrongColumn
+	}
 	h.exec(tx, "INSERT INTO hotel.message_log (message_id, reference, name, body) VALUES ($1, $2, $3, $4) ON CONFLICT DO NOTHING",
 		e.id, b.reference, e.name, body)
 }

@@ -45,8 +45,8 @@ func (in *installation) runBesideFaults(args ...string) bool {
 	return r.Code == 0
 }
 
-// mapWrongColumn deploys a source file that reads the event type from a field that does not exist,
-// and then rolls it back.
+// mapWrongColumn deploys a source file that reads the event type from the payload, and then rolls it
+// back. Only the first booking has that field, without which `ebb apply` would refuse the file.
 func mapWrongColumn(in *installation) func() {
 	const right, wrong = "type: name,", "type: $.name,"
 	in.editFiles("sources/*", right, wrong)

@@ -56,9 +56,36 @@ func (j *job) check(ctx context.Context) (err error) {
 // previewMapping applies the mapping to recent rows and adds the warnings. It returns a
 // *mapping.MismatchError if the mapping matches none of them.
 func (j *job) previewMapping(ctx context.Context) error {
-	j.preview = mapping.Preview(ctx, mapping.Config{Env: j.Env, Decoder: j.Decoder, Subscribers: j.Subscribers}, j.spec)
+	j.preview = j.previewOf(ctx, j.spec)
 	j.warnings = slices.Concat(j.preview.Warnings, j.warnings)
 	return j.preview.Err
+}
+
+func (j *job) previewOf(ctx context.Context, spec *sources.Spec) *mapping.Report {
+	return mapping.Preview(ctx, mapping.Config{Env: j.Env, Decoder: j.Decoder, Subscribers: j.Subscribers}, spec)
+}
+
+// checkMapping is like previewMapping, but turns a mismatch into a warning unless the active version has a working mapping.
+func (j *job) checkMapping(ctx context.Context) error {
+	mismatch := j.previewMapping(ctx)
+	if mismatch == nil {
+		return nil
+	}
+	if j.hasWorkingMapping(ctx) {
+		return fmt.Errorf("%w. The active version matches them. If your service is about to change its rows, "+
+			"first have it write the new fields beside the old ones", mismatch)
+	}
+	j.warnings = slices.Insert(j.warnings, 0, mismatch.Error())
+	return nil
+}
+
+// hasWorkingMapping reports whether the source has an active version whose mapping matches some recent rows.
+func (j *job) hasWorkingMapping(ctx context.Context) bool {
+	if !j.active() {
+		return false
+	}
+	report := j.previewOf(ctx, j.previous.Spec)
+	return report.Err == nil && report.Matched > 0
 }
 
 // checkOrigin rejects a file that takes its events from somewhere else than the active version of

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"slices"
 	"time"
 
 	"github.com/jackc/pgx/v5"
@@ -69,7 +68,7 @@ func TopicSpec(name string, partitions int32, replication int16) topics.Spec {
 		Configs: map[string]string{"retention.ms": week, "cleanup.policy": "delete"}}
 }
 
-// Check runs the checks of Apply and changes nothing. Unlike Apply, it fails with a
+// Check runs the checks of Apply and changes nothing. Unlike Apply, it always fails with a
 // [*mapping.MismatchError] if the mapping matches none of the recent rows. That may be joined with a
 // [*PrivilegeError].
 func Check(ctx context.Context, cfg Config, spec *sources.Spec) Result {
@@ -96,7 +95,8 @@ func Check(ctx context.Context, cfg Config, spec *sources.Spec) Result {
 // Apply checks a source, creates what it needs and registers it. It is
 // idempotent and safe to call concurrently.
 //
-// A mapping that matches no recent row causes only a warning, because it may be meant for the rows that a
+// A mapping that matches no recent row never replaces one that matches some. Apply then fails with a
+// [*mapping.MismatchError]. Otherwise it only warns, because the mapping may be meant for the rows that a
 // service is about to write. A row that does not match becomes a dead letter, which can be retried, but
 // one that is written before its source exists needs a backfill, and may be overtaken until then.
 func Apply(ctx context.Context, cfg Config, spec *sources.Spec) Result {
@@ -109,8 +109,8 @@ func Apply(ctx context.Context, cfg Config, spec *sources.Spec) Result {
 		if err := j.check(ctx); err != nil {
 			return sagastore.Change{}, err
 		}
-		if err := j.previewMapping(ctx); err != nil {
-			j.warnings = slices.Insert(j.warnings, 0, err.Error())
+		if err := j.checkMapping(ctx); err != nil {
+			return sagastore.Change{}, err
 		}
 		if spec.HasStream() && !j.active() {
 			err = j.createStream(ctx)
