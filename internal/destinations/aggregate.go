@@ -77,27 +77,14 @@ func Warnings(s *config.Spec, set []*config.Spec, known sources.Set) []yamlfile.
 
 // misspelledEventTypes returns a problem for each event type of s that is almost one that its source's file lists.
 func misspelledEventTypes(s *config.Spec, source *sources.Spec) []yamlfile.Problem {
-	declared := slices.Concat(source.CreatedBy, source.CanceledBy, source.UniqueTypes())
+	listed := source.ListedTypes()
 	var problems []yamlfile.Problem
 	for _, eventType := range s.EventTypes {
-		i := slices.IndexFunc(declared, func(name string) bool { return differsByOneByte(name, eventType) })
-		if i >= 0 && !slices.Contains(declared, eventType) {
+		similar := sources.SimilarType(eventType, listed)
+		if similar != "" && !slices.Contains(listed, eventType) {
 			message := fmt.Sprintf("unknown event type %q", eventType)
-			problems = append(problems, yamlfile.ProblemAt(s.File, s.KeyPos("on"), message, fmt.Sprintf("did you mean %q?", declared[i])))
+			problems = append(problems, yamlfile.ProblemAt(s.File, s.KeyPos("on"), message, fmt.Sprintf("did you mean %q?", similar)))
 		}
 	}
 	return problems
-}
-
-// differsByOneByte reports whether adding, removing or replacing at most one byte turns a into b,
-// ignoring case. A looser match would take OrderUpdated for a misspelling of OrderCreated.
-func differsByOneByte(a, b string) bool {
-	a = strings.ToLower(a)
-	b = strings.ToLower(b)
-	common := 0
-	for common < min(len(a), len(b)) && a[common] == b[common] {
-		common++
-	}
-	rest := max(len(a), len(b)) - common - 1
-	return rest <= 0 || rest <= min(len(a), len(b))-common && a[len(a)-rest:] == b[len(b)-rest:]
 }

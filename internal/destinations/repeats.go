@@ -28,7 +28,7 @@ func missingRules(s *config.Spec, siblings []*config.Spec, source *sources.Spec)
 		return nil
 	}
 	others := slices.DeleteFunc(slices.Clone(siblings), func(other *config.Spec) bool { return other.Name == s.Name })
-	known := slices.Concat(source.UniqueTypes(), mentionedTypes(source, others), source.Ignore)
+	known := slices.Concat(source.ListedTypes(), mentionedTypes(source, others), source.Ignore)
 	var problems []yamlfile.Problem
 	for _, eventType := range s.EventTypes {
 		if source.HasRule(eventType) || slices.Contains(source.CreatedBy, eventType) { // the source's own check covers a create
@@ -36,7 +36,11 @@ func missingRules(s *config.Spec, siblings []*config.Spec, source *sources.Spec)
 		}
 		message := fmt.Sprintf("the source %s needs unique_by for %s, or a row that is written twice calls %s twice",
 			source.Aggregate, eventType, s.Name)
-		problems = append(problems, yamlfile.ProblemAt(s.File, s.KeyPos("on"), message, source.SuggestRule(eventType, known)))
+		candidates := known
+		if slices.Contains(source.PlaceholderTypes(), eventType) { // the service's rows have this spelling
+			candidates = nil
+		}
+		problems = append(problems, yamlfile.ProblemAt(s.File, s.KeyPos("on"), message, source.SuggestRule(eventType, candidates)))
 	}
 	return problems
 }
@@ -61,8 +65,8 @@ func UnusedUniqueRules(source *sources.Spec, set []*config.Spec) []yamlfile.Prob
 			continue
 		}
 		suggestion := "add a destination for it, or remove the entry"
-		if nearest := yamlfile.Nearest(eventType, mentioned); nearest != "" {
-			suggestion = fmt.Sprintf("did you mean %q?", nearest)
+		if similar := sources.SimilarType(eventType, mentioned); similar != "" {
+			suggestion = fmt.Sprintf("did you mean %q?", similar)
 		}
 		message := "unique_by has no effect on " + eventType + ", which no destination receives"
 		warnings = append(warnings, yamlfile.ProblemAt(source.File, source.UniqueBy[eventType].Pos, message, suggestion))

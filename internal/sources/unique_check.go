@@ -21,8 +21,8 @@ func (s *Spec) HasRule(eventType string) bool {
 // because a rule can only be proposed once the rest of the file has been applied to rows, and because a version that
 // an earlier release has registered must keep working.
 func (s *Spec) CheckUniqueBy() []yamlfile.Problem {
-	// The rule of another create or cancel is no misspelling.
-	others := slices.DeleteFunc(s.UniqueTypes(), func(eventType string) bool {
+	// Another create or cancel is no misspelling.
+	others := slices.DeleteFunc(s.ListedTypes(), func(eventType string) bool {
 		return slices.Contains(s.CreatedBy, eventType) || slices.Contains(s.CanceledBy, eventType)
 	})
 	var problems []yamlfile.Problem
@@ -44,13 +44,12 @@ func (s *Spec) CheckUniqueBy() []yamlfile.Problem {
 	return problems
 }
 
-// SuggestRule returns the advice for an event type that lacks a rule. It starts with the nearest of the known types,
+// SuggestRule returns the advice for an event type that lacks a rule. It starts with a similar one of the known types,
 // because a rule for a misspelled type would only hide the mistake.
 func (s *Spec) SuggestRule(eventType string, known []string) string {
 	advice := fmt.Sprintf("add `%q: %s` under unique_by in %s, where %[2]s is %[4]s", eventType, Placeholder, s.File, s.ruleChoices(eventType))
-	others := slices.DeleteFunc(slices.Clone(known), func(other string) bool { return other == eventType })
-	if nearest := yamlfile.Nearest(eventType, others); nearest != "" {
-		return fmt.Sprintf("did you mean %q? If not, %s", nearest, advice)
+	if similar := SimilarType(eventType, known); similar != "" {
+		return fmt.Sprintf("did you mean %q? If not, %s", similar, advice)
 	}
 	return advice
 }
