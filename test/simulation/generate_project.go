@@ -30,7 +30,7 @@ func (d dice) drawProject() story.Project {
 			p.Source.UniqueBy[eventType] = rule
 		}
 	}
-	if create := p.Source.UniqueBy[story.Placed]; create != "once" && create != p.Source.UniqueBy[story.Canceled] {
+	if p.Source.UniqueBy[story.Canceled] == "once" && p.Source.UniqueBy[story.Placed] != "once" {
 		delete(p.Source.UniqueBy, story.Canceled) // `ebb check` would refuse it
 	}
 	delayChance := pick(d, 0, 0, 25, 50)

@@ -15,6 +15,7 @@ import (
 	"github.com/ebbline/ebb/internal/destinations/endpoint"
 	"github.com/ebbline/ebb/internal/ops/apply"
 	"github.com/ebbline/ebb/internal/ops/flow"
+	"github.com/ebbline/ebb/internal/sources"
 	"github.com/ebbline/ebb/internal/store/sagastore"
 	"github.com/ebbline/ebb/test/simulation/story"
 )
@@ -42,12 +43,27 @@ func (s *Simulator) parse(p story.Project) (flow.Project, error) {
 	if err := errors.Join(errs...); err != nil {
 		return flow.Project{}, err
 	}
-	checked, err := apply.Check(apply.CheckConfig{Paths: []string{dir}})
+	registered, err := asRegistered(p.Source)
+	if err != nil {
+		return flow.Project{}, err
+	}
+	checked, err := apply.Check(apply.CheckConfig{Paths: []string{dir}, Registered: registered})
 	if err != nil {
 		return flow.Project{}, fmt.Errorf("%w: %w", errInvalidProject, err)
 	}
 	s.checked = checkedProject{description, checked.Project}
 	return checked.Project, nil
+}
+
+// asRegistered returns a source as if an earlier release had registered it. Such a file keeps running even if its
+// cancel has a path that its create lacks, so the simulation plays that too.
+func asRegistered(source story.Source) (apply.Registered, error) {
+	text, err := yaml.Marshal(source.File())
+	if err != nil {
+		return apply.Registered{}, err
+	}
+	spec := &sources.Spec{Aggregate: story.SourceName, Text: text}
+	return apply.Registered{Sources: sources.Set{{Spec: spec, Number: 1}}}, nil
 }
 
 func writeYAML(dir, name string, file story.Mapping) error {
