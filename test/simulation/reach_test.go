@@ -15,17 +15,15 @@ import (
 
 // unreached says why the simulation never shows a status, reason code or action.
 var unreached = map[string]string{
-	"code history_lost":       "needs a recovery",
-	"code credential_changed": "only the checkout changes a connection",
-	"code address_changed":    "only the checkout changes a connection",
-	"code erased":             "needs an erasure",
-	"code unreadable_event":   "events are not decoded",
-	"code no_encryption_key":  "the keys never change",
-	"code event_too_large":    "events are not decoded",
-	"code handler_panicked":   "the step then goes on as after handler_error",
-	"code abort_failed":       "an outage fails the poll that follows too, whose code replaces it",
-	"code invalid_env":        "no address or credential is resolved",
-	"code bad_response":       "needs a real connection; the step then goes on as after connection_closed",
+	"code history_lost":      "needs a recovery",
+	"code erased":            "needs an erasure",
+	"code unreadable_event":  "events are not decoded",
+	"code no_encryption_key": "the keys never change",
+	"code event_too_large":   "events are not decoded",
+	"code handler_panicked":  "the step then goes on as after handler_error",
+	"code abort_failed":      "an outage fails the poll that follows too, whose code replaces it",
+	"code invalid_env":       "no address or credential is resolved",
+	"code bad_response":      "needs a real connection; the step then goes on as after connection_closed",
 }
 
 // checkReach compares what a survey has reached with all that the product declares. It adds what the stored stories
