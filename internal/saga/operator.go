@@ -131,7 +131,9 @@ func (a *Aggregate) ResolveHappened(env Env, id ID, dest string, dir Direction, 
 	if t.AsksIfStillNeeded() {
 		return ErrStillNeeded
 	}
-	if err := a.resolveHappened(env, s, t, undoMode, "an operator confirmed that it took effect"); err != nil {
+	// If nothing was resent, the operator has found the success that is on record.
+	found := Result{Outcome: OutcomeSucceeded, UndoMode: undoMode, ResponseChanged: t.Doubt != SuccessInDoubt}
+	if err := a.resolveHappened(env, s, t, found, "an operator confirmed that it took effect"); err != nil {
 		return err
 	}
 	a.advance(env)
@@ -168,7 +170,8 @@ func (a *Aggregate) ResolveManually(env Env, id ID, dest string, dir Direction, 
 	}
 
 	leavesOwnRequest := t.HasUnsettledRequest()
-	if err := a.resolveHappened(env, s, t, undoMode, "completed manually: "+reference); err != nil {
+	made := Result{Outcome: OutcomeSucceeded, UndoMode: undoMode, ResponseChanged: true}
+	if err := a.resolveHappened(env, s, t, made, "completed manually: "+reference); err != nil {
 		return err
 	}
 	t.CompletedManually = true
@@ -180,12 +183,12 @@ func (a *Aggregate) ResolveManually(env Env, id ID, dest string, dir Direction, 
 	return nil
 }
 
-func (a *Aggregate) resolveHappened(env Env, s *Saga, t *Step, undoMode UndoMode, outcome string) error {
+func (a *Aggregate) resolveHappened(env Env, s *Saga, t *Step, success Result, outcome string) error {
 	if !t.isIdle() && !t.EffectRemains && !s.Lacks(t) {
 		return ErrInProgress
 	}
 	s.giveUpDismissedSteps()
-	a.succeed(env, s, t, Result{Outcome: OutcomeSucceeded, UndoMode: undoMode})
+	a.succeed(env, s, t, success)
 	t.Resolution = outcome
 	return nil
 }

@@ -274,6 +274,29 @@ func TestResend_WithNewIDParksLaterEvents(t *testing.T) {
 	}
 }
 
+func TestResend_WithNewIDFromOperatorParksLaterEvents(t *testing.T) {
+	t.Parallel()
+	id := eventID(0)
+	o := newLabeled(t, saga.Rules{MaxAttempts: 3})
+	require.NoError(t, o.Resend(o.env, id, "A", saga.Do))
+	o.edit(o.env.Now)
+
+	found := o.Clone()
+	require.NoError(t, found.ResolveHappened(o.env, id, "A", saga.Do, saga.UndoPinned))
+	require.Equal(t, saga.Ready, found.Find(eventID(1)).Step("B", saga.Do).State, "the provider has kept the label")
+
+	byHand := o.Clone()
+	require.NoError(t, byHand.ResolveManually(o.env, id, "A", saga.Do, saga.UndoPinned, "by hand"))
+	require.Equal(t, saga.ReasonWrittenDuringRedo, byHand.Find(eventID(1)).Step("B", saga.Do).Code)
+
+	require.NoError(t, o.ResolveNotHappened(o.env, id, "A", saga.Do))
+	epoch, err := o.Claim(o.env, id, "A", saga.Do, "w", o.env.Now)
+	require.NoError(t, err)
+	require.NoError(t, o.Record(o.env, id, "A", saga.Do, epoch, saga.Result{Outcome: saga.OutcomeUnknown}))
+	require.NoError(t, o.ResolveHappened(o.env, id, "A", saga.Do, saga.UndoPinned))
+	require.Equal(t, saga.ReasonWrittenDuringRedo, o.step(1, "B").Code)
+}
+
 // An earlier version of Ebb accepted the redo of a call without an undo, and did not set RedoneAt.
 func TestRedo_FinishesIfItWasUnderWayAtAnUpgrade(t *testing.T) {
 	t.Parallel()

@@ -29,6 +29,8 @@ undo: none
 		claimed := sagastore.Claimed{Dir: saga.Do, Stored: saga.StoredResponse{Kind: stored}}
 		return newTarget(spec, spec, claimed, render.Request{}).contradictsSuccess(render.NewResponse(http.StatusOK, nil, []byte(body)))
 	}
+	failed := render.NewResponse(http.StatusInternalServerError, nil, []byte(`{"id":"1"}`))
+	assert.True(t, newTarget(spec, spec, sagastore.Claimed{Dir: saga.Do}, render.Request{}).contradictsSuccess(failed))
 	for body, want := range map[string]bool{
 		`{"id":"1","status":"authorized"}`:              false,
 		`{"id":"1","status":"authorized","error":null}`: false,
