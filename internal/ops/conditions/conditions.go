@@ -44,7 +44,7 @@ type Change struct {
 	sagastore.WaitingCalls
 }
 
-// Remark says how a choice treats a destination that was added or removed. It returns "" for any other.
+// Remark says how a choice treats the destination. For one whose conditions have changed, it counts the waiting calls.
 func (c Change) Remark() string {
 	switch {
 	case len(c.Old) == 0:
