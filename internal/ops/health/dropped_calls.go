@@ -15,13 +15,9 @@ const SourceDropsCalls inspect.Code = "source.drops-calls"
 // checkDroppedCalls reports the files of an earlier release that let an order end without a call that it needs.
 // Like checkRepeats, it only warns.
 func checkDroppedCalls(ctx context.Context, p *probe) error {
-	versions, err := p.Store.Registry.Versions(ctx)
+	messages, err := p.problemsOfRegisteredFiles(ctx, destinations.CheckDroppedCalls)
 	if err != nil {
 		return err
-	}
-	var messages []string
-	for _, problem := range destinations.CheckDroppedCalls(p.source.Spec, destinations.ActiveSpecs(versions)) {
-		messages = append(messages, problem.Message)
 	}
 	if len(messages) == 0 {
 		return nil

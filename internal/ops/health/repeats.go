@@ -15,13 +15,9 @@ const SourceRepeats inspect.Code = "source.repeats"
 // checkRepeats reports a source that an earlier release has registered without the rules that are required now.
 // That is only a warning, so that it does not fail the deployment which upgrades Ebb.
 func checkRepeats(ctx context.Context, p *probe) error {
-	versions, err := p.Store.Registry.Versions(ctx)
+	messages, err := p.problemsOfRegisteredFiles(ctx, destinations.CheckRepeats)
 	if err != nil {
 		return err
-	}
-	var messages []string
-	for _, problem := range destinations.CheckRepeats(p.source.Spec, destinations.ActiveSpecs(versions)) {
-		messages = append(messages, problem.Message)
 	}
 	if len(messages) == 0 {
 		return nil
