@@ -42,7 +42,7 @@ linters:
         - name: context-as-argument
         - name: error-naming
     # Outside tests, imports go only down this list, which is the code map of ARCHITECTURE.md:
-    #   cmd, examples, deploy, compensator, consumers,
+    #   cmd, examples, deploy, the root package, internal/services, compensator, consumers,
     #   internal/console, internal/outcomes, internal/ops, internal/recovery,
     #   debezium,
     #   internal/destinations, internal/store, internal/saga, internal/cdc, internal/sources,
@@ -60,29 +60,35 @@ linters:
         deploy:
           files: ["!${base-path}/{test,cmd,examples,deploy}/**", "!$test"]
           deny: [{pkg: github.com/ebbline/ebb/deploy, desc: imports go down}]
+        root:
+          files: ["!${base-path}/{test,cmd,examples}/**", "!$test"]
+          deny: [{pkg: github.com/ebbline/ebb$, desc: imports go down}]
+        services:
+          files: ["!${base-path}/{test,cmd,examples,deploy,internal/services}/**", "!${base-path}/*.go", "!$test"]
+          deny: [{pkg: github.com/ebbline/ebb/internal/services, desc: imports go down}]
         compensator:
-          files: ["!${base-path}/{test,cmd,examples,deploy,compensator}/**", "!$test"]
+          files: ["!${base-path}/{test,cmd,examples,deploy,internal/services,compensator}/**", "!${base-path}/*.go", "!$test"]
           deny: [{pkg: github.com/ebbline/ebb/compensator, desc: imports go down}]
         consumers:
-          files: ["!${base-path}/{test,cmd,examples,deploy,compensator,consumers}/**", "!$test"]
+          files: ["!${base-path}/{test,cmd,examples,deploy,internal/services,compensator,consumers}/**", "!${base-path}/*.go", "!$test"]
           deny: [{pkg: github.com/ebbline/ebb/consumers, desc: imports go down}]
         console:
-          files: ["!${base-path}/{test,cmd,examples,deploy,compensator,consumers,internal/console}/**", "!$test"]
+          files: ["!${base-path}/{test,cmd,examples,deploy,internal/services,compensator,consumers,internal/console}/**", "!${base-path}/*.go", "!$test"]
           deny: [{pkg: github.com/ebbline/ebb/internal/console, desc: imports go down}]
         outcomes:
-          files: ["!${base-path}/{test,cmd,examples,deploy,compensator,consumers,internal/{console,outcomes}}/**", "!$test"]
+          files: ["!${base-path}/{test,cmd,examples,deploy,internal/services,compensator,consumers,internal/{console,outcomes}}/**", "!${base-path}/*.go", "!$test"]
           deny: [{pkg: github.com/ebbline/ebb/internal/outcomes, desc: imports go down}]
         ops:
-          files: ["!${base-path}/{test,cmd,examples,deploy,compensator,consumers,internal/{console,outcomes,ops}}/**", "!$test"]
+          files: ["!${base-path}/{test,cmd,examples,deploy,internal/services,compensator,consumers,internal/{console,outcomes,ops}}/**", "!${base-path}/*.go", "!$test"]
           deny: [{pkg: github.com/ebbline/ebb/internal/ops, desc: imports go down}]
         recovery:
-          files: ["!${base-path}/{test,cmd,examples,deploy,compensator,consumers,internal/{console,outcomes,ops,recovery}}/**", "!$test"]
+          files: ["!${base-path}/{test,cmd,examples,deploy,internal/services,compensator,consumers,internal/{console,outcomes,ops,recovery}}/**", "!${base-path}/*.go", "!$test"]
           deny: [{pkg: github.com/ebbline/ebb/internal/recovery, desc: imports go down}]
         debezium:
-          files: ["!${base-path}/{test,cmd,examples,deploy,compensator,consumers,debezium,internal/{console,outcomes,ops,recovery}}/**", "!$test"]
+          files: ["!${base-path}/{test,cmd,examples,deploy,internal/services,compensator,consumers,debezium,internal/{console,outcomes,ops,recovery}}/**", "!${base-path}/*.go", "!$test"]
           deny: [{pkg: github.com/ebbline/ebb/debezium, desc: imports go down}]
         destinations:
-          files: ["!${base-path}/{test,cmd,examples,deploy,compensator,consumers,debezium,internal/{console,outcomes,ops,recovery,destinations}}/**", "!$test"]
+          files: ["!${base-path}/{test,cmd,examples,deploy,internal/services,compensator,consumers,debezium,internal/{console,outcomes,ops,recovery,destinations}}/**", "!${base-path}/*.go", "!$test"]
           deny: [{pkg: github.com/ebbline/ebb/internal/destinations, desc: imports go down}]
 
         # The lower half. The directories in a rule must not import its directory.

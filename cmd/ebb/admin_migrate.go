@@ -10,10 +10,10 @@ import (
 	"golang.org/x/time/rate"
 
 	"github.com/ebbline/ebb/cmd/internal/cmderr"
-	"github.com/ebbline/ebb/cmd/internal/setup"
 	"github.com/ebbline/ebb/internal/cdc"
 	"github.com/ebbline/ebb/internal/kafka/auth"
 	"github.com/ebbline/ebb/internal/kafka/topics"
+	"github.com/ebbline/ebb/internal/ops/setup"
 	"github.com/ebbline/ebb/internal/process/sleep"
 	"github.com/ebbline/ebb/internal/recovery/republish"
 	"github.com/ebbline/ebb/schemas"

@@ -12,7 +12,7 @@ import (
 	"github.com/alecthomas/kong"
 
 	"github.com/ebbline/ebb/cmd/internal/cmderr"
-	"github.com/ebbline/ebb/cmd/internal/services"
+	"github.com/ebbline/ebb/cmd/internal/dev"
 	"github.com/ebbline/ebb/internal/ops/apply"
 	"github.com/ebbline/ebb/internal/process/heartbeat"
 	"github.com/ebbline/ebb/internal/process/lifecycle"
@@ -32,7 +32,7 @@ func (f dirFlags) sourceDir() apply.Dir {
 // projectSources returns the sources that `ebb up` would use in a new installation.
 func projectSources(path string) apply.Dir {
 	dir := dirFlags{Sources: path}.sourceDir()
-	dir.Defaults = services.BundledFiles(apply.SourceDir)
+	dir.Defaults = dev.BundledFiles(apply.SourceDir)
 	return dir
 }
 
@@ -86,7 +86,7 @@ Examples:
 
 func (c *applyCmd) Run(e *env, command *kong.Context) error {
 	cfg := apply.Config{
-		Sources: c.sourceDir(), Destinations: c.destinationDir(), Sample: services.BundledFiles(apply.DestinationDir),
+		Sources: c.sourceDir(), Destinations: c.destinationDir(), Sample: dev.BundledFiles(apply.DestinationDir),
 		Prune: c.Prune, DryRun: c.DryRun,
 	}
 	if c.Watch {
@@ -151,7 +151,7 @@ func (c *applyCmd) watch(e *env, cfg apply.Config) error {
 		if err != nil {
 			return err
 		}
-		services.AddWatcher(g, ops, s, watcher)
+		dev.AddWatcher(g, ops, s, watcher)
 		return nil
 	}
 	limitMemory(0)

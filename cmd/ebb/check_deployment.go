@@ -7,10 +7,10 @@ import (
 
 	"github.com/ebbline/ebb/cmd/internal/cmderr"
 	"github.com/ebbline/ebb/cmd/internal/dial"
-	"github.com/ebbline/ebb/cmd/internal/services"
 	"github.com/ebbline/ebb/internal/destinations/config"
 	"github.com/ebbline/ebb/internal/ops/apply"
 	"github.com/ebbline/ebb/internal/process/names"
+	"github.com/ebbline/ebb/internal/services"
 )
 
 // checkDeployment checks that services with this process's environment could serve the sources or the destinations.

@@ -9,7 +9,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	"github.com/ebbline/ebb/cmd/internal/services"
+	"github.com/ebbline/ebb/cmd/internal/dev"
 	"github.com/ebbline/ebb/internal/ops/apply"
 	"github.com/ebbline/ebb/internal/parse/yamlfile"
 	"github.com/ebbline/ebb/test/harness"
@@ -61,7 +61,7 @@ func TestCLI_UsageErrorHints(t *testing.T) {
 
 func TestBundledFiles_MatchDirectory(t *testing.T) {
 	t.Parallel()
-	bundled := services.BundledFiles(apply.DestinationDir)
+	bundled := dev.BundledFiles(apply.DestinationDir)
 	require.Len(t, bundled, 5)
 	dir := harness.ShippedDestinations(t)
 	for _, file := range bundled {

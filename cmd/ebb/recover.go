@@ -9,8 +9,8 @@ import (
 	"time"
 
 	"github.com/ebbline/ebb/cmd/internal/cmderr"
-	"github.com/ebbline/ebb/cmd/internal/setup"
 	"github.com/ebbline/ebb/debezium/connector"
+	"github.com/ebbline/ebb/internal/ops/setup"
 	"github.com/ebbline/ebb/internal/recovery"
 	"github.com/ebbline/ebb/internal/recovery/republish"
 	"github.com/ebbline/ebb/internal/sources"

@@ -4,7 +4,7 @@ import (
 	"errors"
 
 	"github.com/ebbline/ebb/cmd/internal/cmderr"
-	"github.com/ebbline/ebb/cmd/internal/setup"
+	"github.com/ebbline/ebb/internal/ops/setup"
 	"github.com/ebbline/ebb/internal/process/migrate"
 	"github.com/ebbline/ebb/internal/process/pgsession"
 	"github.com/ebbline/ebb/internal/store/dbidentity"

@@ -6,12 +6,12 @@ import (
 	"os"
 
 	"github.com/ebbline/ebb/cmd/internal/cmderr"
-	"github.com/ebbline/ebb/cmd/internal/services"
 	"github.com/ebbline/ebb/internal/ops/health"
 	"github.com/ebbline/ebb/internal/process"
 	"github.com/ebbline/ebb/internal/process/heartbeat"
 	"github.com/ebbline/ebb/internal/process/lifecycle"
 	"github.com/ebbline/ebb/internal/recovery/failover"
+	"github.com/ebbline/ebb/internal/services"
 	"github.com/ebbline/ebb/internal/store/service"
 )
 

@@ -1,12 +1,12 @@
 package main
 
 import (
-	"github.com/ebbline/ebb/cmd/internal/services"
 	"github.com/ebbline/ebb/consumers/host"
 	"github.com/ebbline/ebb/consumers/worker"
 	"github.com/ebbline/ebb/internal/process"
 	"github.com/ebbline/ebb/internal/process/heartbeat"
 	"github.com/ebbline/ebb/internal/process/lifecycle"
+	"github.com/ebbline/ebb/internal/services"
 	"github.com/ebbline/ebb/internal/store/service"
 )
 

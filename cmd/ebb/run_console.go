@@ -5,8 +5,8 @@ import (
 	"io"
 	"net/http"
 
-	"github.com/ebbline/ebb/cmd/internal/services"
 	"github.com/ebbline/ebb/internal/process/lifecycle"
+	"github.com/ebbline/ebb/internal/services"
 	"github.com/ebbline/ebb/internal/store/service"
 )
 

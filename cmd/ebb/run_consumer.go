@@ -1,10 +1,10 @@
 package main
 
 import (
-	"github.com/ebbline/ebb/cmd/internal/services"
 	"github.com/ebbline/ebb/consumers/host"
 	"github.com/ebbline/ebb/internal/process"
 	"github.com/ebbline/ebb/internal/process/heartbeat"
+	"github.com/ebbline/ebb/internal/services"
 )
 
 type consumerCmd struct {

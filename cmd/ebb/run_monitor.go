@@ -7,14 +7,14 @@ import (
 
 	"github.com/ebbline/ebb/cmd/internal/cmderr"
 	"github.com/ebbline/ebb/cmd/internal/dial"
-	"github.com/ebbline/ebb/cmd/internal/services"
-	"github.com/ebbline/ebb/cmd/internal/setup"
 	"github.com/ebbline/ebb/debezium/connector"
 	"github.com/ebbline/ebb/internal/kafka/auth"
 	"github.com/ebbline/ebb/internal/ops/health"
+	"github.com/ebbline/ebb/internal/ops/setup"
 	"github.com/ebbline/ebb/internal/process/heartbeat"
 	"github.com/ebbline/ebb/internal/process/lifecycle"
 	"github.com/ebbline/ebb/internal/recovery/failover"
+	"github.com/ebbline/ebb/internal/services"
 	"github.com/ebbline/ebb/internal/store/sagastore"
 	"github.com/ebbline/ebb/internal/store/service"
 )

@@ -11,10 +11,10 @@ import (
 	"time"
 
 	"github.com/ebbline/ebb/cmd/internal/cmderr"
-	"github.com/ebbline/ebb/cmd/internal/services"
 	"github.com/ebbline/ebb/internal/console/signin"
 	"github.com/ebbline/ebb/internal/process/lifecycle"
 	"github.com/ebbline/ebb/internal/process/sleep"
+	"github.com/ebbline/ebb/internal/services"
 	"github.com/ebbline/ebb/internal/store/service"
 	"github.com/ebbline/ebb/producer/sample/orderpages"
 	"github.com/ebbline/ebb/producer/sample/orderservice"

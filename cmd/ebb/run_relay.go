@@ -1,9 +1,9 @@
 package main
 
 import (
-	"github.com/ebbline/ebb/cmd/internal/services"
 	"github.com/ebbline/ebb/internal/process/heartbeat"
 	"github.com/ebbline/ebb/internal/process/lifecycle"
+	"github.com/ebbline/ebb/internal/services"
 	"github.com/ebbline/ebb/internal/sources"
 	"github.com/ebbline/ebb/internal/store/service"
 )

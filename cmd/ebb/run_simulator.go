@@ -12,7 +12,7 @@ import (
 	"time"
 
 	"github.com/ebbline/ebb/cmd/internal/cmderr"
-	"github.com/ebbline/ebb/cmd/internal/services"
+	"github.com/ebbline/ebb/cmd/internal/dev"
 	"github.com/ebbline/ebb/internal/embedded/simulator"
 	"github.com/ebbline/ebb/internal/kafka/auth"
 	"github.com/ebbline/ebb/internal/process/lifecycle"
@@ -44,7 +44,7 @@ func (c *simulatorServeCmd) Run(e *env) error {
 		return err
 	}
 	defer ln.Close()
-	return services.ServeSimulator(e.ctx, ln, simulatorConfig(e, c.Ledger, c.Quiet, true), shutdownTimeout, c.Hosts)
+	return dev.ServeSimulator(e.ctx, ln, simulatorConfig(e, c.Ledger, c.Quiet, true), shutdownTimeout, c.Hosts)
 }
 
 func simulatorConfig(e *env, ledger string, quiet, sync bool) simulator.Config {

@@ -13,8 +13,8 @@ import (
 	"github.com/alecthomas/kong"
 
 	"github.com/ebbline/ebb/cmd/internal/cmderr"
+	"github.com/ebbline/ebb/cmd/internal/dev"
 	"github.com/ebbline/ebb/cmd/internal/infra"
-	"github.com/ebbline/ebb/cmd/internal/services"
 	"github.com/ebbline/ebb/internal/ops/apply"
 	"github.com/ebbline/ebb/internal/process/lifecycle"
 )
@@ -159,13 +159,13 @@ func (c *upCmd) dirs(servers *infra.Servers) (sourceDir, destinationDir apply.Di
 		return sourceDir, destinationDir
 	}
 	if !sourceDir.Exists() {
-		sourceDir.Defaults = services.BundledFiles(apply.SourceDir)
+		sourceDir.Defaults = dev.BundledFiles(apply.SourceDir)
 	}
 	if !destinationDir.Exists() {
-		destinationDir.Defaults = services.BundledFiles(apply.DestinationDir)
+		destinationDir.Defaults = dev.BundledFiles(apply.DestinationDir)
 	}
 	if destinationDir.Optional && (!sourceDir.Exists() || !destinationDir.Exists()) {
-		destinationDir.Retained = services.BundledFiles(apply.DestinationDir)
+		destinationDir.Retained = dev.BundledFiles(apply.DestinationDir)
 	}
 	return sourceDir, destinationDir
 }
@@ -175,7 +175,7 @@ func (c *upCmd) simulates() bool {
 	return !c.NoSimulator && (c.hasSampleFile() || c.SimulatorHTTP != "" || c.Ledger != "")
 }
 
-func (c *upCmd) listen(ctx context.Context, simulator bool) (l services.Listeners, err error) {
+func (c *upCmd) listen(ctx context.Context, simulator bool) (l dev.Listeners, err error) {
 	l.API, err = listen(ctx, c.HTTP, "127.0.0.1:8080", "--http")
 	if err != nil {
 		return l, err

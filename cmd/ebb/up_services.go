@@ -7,8 +7,8 @@ import (
 	"path/filepath"
 	"time"
 
+	"github.com/ebbline/ebb/cmd/internal/dev"
 	"github.com/ebbline/ebb/cmd/internal/infra"
-	"github.com/ebbline/ebb/cmd/internal/services"
 	"github.com/ebbline/ebb/internal/console/signin"
 	"github.com/ebbline/ebb/internal/ops/health"
 	"github.com/ebbline/ebb/internal/process"
@@ -16,6 +16,7 @@ import (
 	"github.com/ebbline/ebb/internal/process/lifecycle"
 	"github.com/ebbline/ebb/internal/process/runfile"
 	"github.com/ebbline/ebb/internal/recovery/failover"
+	"github.com/ebbline/ebb/internal/services"
 	"github.com/ebbline/ebb/internal/store/dbidentity"
 	"github.com/ebbline/ebb/internal/store/service"
 	"github.com/ebbline/ebb/internal/wording"
@@ -25,7 +26,7 @@ import (
 // upServices runs the services of `ebb up`, and starts them again after each recovery.
 type upServices struct {
 	*upCmd
-	all     services.Up
+	all     dev.Up
 	conn    connFlags
 	servers *infra.Servers
 	// sample is nil without the sample order service.
@@ -36,7 +37,7 @@ type upServices struct {
 
 // serve runs all services on the running infrastructure until a signal arrives, the demo finishes,
 // or a component fails.
-func (c *upCmd) serve(e *env, servers *infra.Servers, listeners services.Listeners, gate *signin.Gate) error {
+func (c *upCmd) serve(e *env, servers *infra.Servers, listeners dev.Listeners, gate *signin.Gate) error {
 	limitMemory(c.MemoryBudget)
 	u := &upServices{upCmd: c, servers: servers, conn: c.withPool(embeddedConn(servers))}
 	u.conn.slotName = servers.RunFile.Slot
@@ -58,7 +59,7 @@ func (c *upCmd) serve(e *env, servers *infra.Servers, listeners services.Listene
 		return err
 	}
 	sourceDir, destinationDir := c.dirs(servers)
-	u.all = services.Up{
+	u.all = dev.Up{
 		AllConfig: services.AllConfig{
 			Service: svc, Gate: gate, Batch: c.Batch, MemoryBudget: c.MemoryBudget.bytes(),
 			Keep: c.Keep, AuditInterval: c.AuditInterval, Failovers: failovers,
@@ -100,7 +101,7 @@ func (u *upServices) runSession(e *env, g *lifecycle.Group, ops *lifecycle.Ops) 
 		return err
 	}
 	defer s.Close()
-	var registerSample services.Extra
+	var registerSample dev.Extra
 	if u.sample != nil {
 		sample, err := orderservice.New(e.ctx, *u.sample, orderservice.Options{
 			PoolSize: u.PoolSize, ConsoleURL: "/", SimulatorURL: u.servers.RunFile.Simulator, Authorize: authorizeSample,

@@ -11,9 +11,9 @@ import (
 	"strings"
 	"time"
 
-	"github.com/ebbline/ebb/cmd/internal/setup"
 	"github.com/ebbline/ebb/internal/embedded/kafkaserver"
 	"github.com/ebbline/ebb/internal/embedded/pgserver"
+	"github.com/ebbline/ebb/internal/ops/setup"
 	"github.com/ebbline/ebb/internal/parse/secretfile"
 	"github.com/ebbline/ebb/internal/process/lifecycle"
 	"github.com/ebbline/ebb/internal/process/names"

@@ -60,6 +60,9 @@ type ConfigError struct{ error }
 
 func (e *ConfigError) Unwrap() error { return e.error }
 
+// Invalid wraps err in a [ConfigError].
+func Invalid(err error) error { return &ConfigError{err} }
+
 // MinPoolSize is the smallest valid PoolSize. No transaction needs a second connection, so one
 // cannot deadlock, but a slow statement would then block heartbeats and readiness checks.
 const MinPoolSize = 2

@@ -1,13 +1,13 @@
-package services
+package dev
 
 import (
 	"io/fs"
 	"strings"
 
-	"github.com/ebbline/ebb/internal/destinations/awsauth"
 	"github.com/ebbline/ebb/internal/destinations/config"
 	"github.com/ebbline/ebb/internal/embedded/simulator"
 	"github.com/ebbline/ebb/internal/parse/yamlfile"
+	"github.com/ebbline/ebb/internal/services"
 	"github.com/ebbline/ebb/producer/sample/project"
 )
 
@@ -24,14 +24,7 @@ func BundledFiles(dir string) []yamlfile.File {
 	return files
 }
 
-// Lookup returns the credentials with which this process sends HTTP requests.
-func Lookup() config.Lookup {
-	lookup := config.OSLookup()
-	lookup.NewAWSSigner = awsauth.NewSigner
-	return lookup
-}
-
-// simulatorLookup is like Lookup, but the URLs of the bundled destinations default to the
+// simulatorLookup is like [services.Lookup], but the URLs of the bundled destinations default to the
 // simulator. Other destinations get no default because the simulator responds to unknown calls with
 // 404, which a rule could mistake for the real API's answer.
 func simulatorLookup(simulatorURL string) config.Lookup {
@@ -39,7 +32,7 @@ func simulatorLookup(simulatorURL string) config.Lookup {
 	for _, name := range simulator.Destinations() {
 		bundled[strings.ToUpper(name)+"_URL"] = true
 	}
-	out := Lookup()
+	out := services.Lookup()
 	env := out.Env
 	out.Env = func(name string) (string, bool) {
 		if v, ok := env(name); ok || simulatorURL == "" || !bundled[name] {

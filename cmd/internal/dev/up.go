@@ -1,4 +1,4 @@
-package services
+package dev
 
 import (
 	"context"
@@ -12,6 +12,7 @@ import (
 	"github.com/ebbline/ebb/internal/ops/apply"
 	"github.com/ebbline/ebb/internal/ops/provision"
 	"github.com/ebbline/ebb/internal/process/lifecycle"
+	"github.com/ebbline/ebb/internal/services"
 	"github.com/ebbline/ebb/internal/store/service"
 )
 
@@ -27,10 +28,10 @@ func (l Listeners) Close() {
 	}
 }
 
-// Up runs the services of [AddAll] on the embedded servers, together with the watcher and the simulator.
+// Up runs the services of [services.AddAll] on the embedded servers, together with the watcher and the simulator.
 type Up struct {
 	// AllConfig needs no Worker, Lookup or Handlers.
-	AllConfig
+	services.AllConfig
 	Servers   *infra.Servers
 	Listeners Listeners
 	Sample    bool // whether to serve the sample's Go handler
@@ -122,7 +123,7 @@ func (u *Up) Add(ctx context.Context, g *lifecycle.Group, ops *lifecycle.Ops, s 
 	if err != nil {
 		return err
 	}
-	return AddAll(g, ops, mux, s, cfg)
+	return services.AddAll(g, ops, mux, s, cfg)
 }
 
 // background calls run in a goroutine outside the group. The returned function cancels it and waits

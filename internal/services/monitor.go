@@ -6,7 +6,6 @@ import (
 	"os"
 	"time"
 
-	"github.com/ebbline/ebb/cmd/internal/cmderr"
 	"github.com/ebbline/ebb/debezium/connector"
 	"github.com/ebbline/ebb/debezium/monitor"
 	"github.com/ebbline/ebb/internal/ops/apply"
@@ -104,7 +103,7 @@ func addAudit(g *lifecycle.Group, ops *lifecycle.Ops, cfg MonitorConfig) error {
 func addRetention(g *lifecycle.Group, cfg MonitorConfig) error {
 	cleaner, err := retention.New(retention.Config{Env: cfg.Env, Keep: cfg.Keep})
 	if err != nil {
-		return cmderr.Usage(err)
+		return service.Invalid(err)
 	}
 	hourly := loop.Loop{
 		Name:     "apply retention",
@@ -128,7 +127,7 @@ func addRetention(g *lifecycle.Group, cfg MonitorConfig) error {
 func addTraces(g *lifecycle.Group, cfg MonitorConfig) error {
 	collector, err := traces.NewCollector(os.Getenv)
 	if err != nil {
-		return cmderr.Usage(err)
+		return service.Invalid(err)
 	}
 	if collector == nil {
 		return nil
