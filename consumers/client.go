@@ -6,21 +6,15 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
-	"maps"
 	"os"
 	"path/filepath"
-	"slices"
 	"strconv"
 	"strings"
 	"time"
 
-	"github.com/ebbline/ebb/consumers/host"
-	"github.com/ebbline/ebb/internal/destinations/config"
 	"github.com/ebbline/ebb/internal/destinations/gocall"
 	"github.com/ebbline/ebb/internal/parse/address"
 	"github.com/ebbline/ebb/internal/parse/timetext"
-	"github.com/ebbline/ebb/internal/process"
-	"github.com/ebbline/ebb/internal/process/heartbeat"
 	"github.com/ebbline/ebb/internal/process/names"
 	"github.com/ebbline/ebb/internal/process/pgsession"
 	"github.com/ebbline/ebb/internal/process/runfile"
@@ -45,13 +39,14 @@ type Config struct {
 	// is AWS_MSK_IAM. It is called concurrently, whenever a connection authenticates. This package does
 	// not link the AWS SDK, so pass on the result of the SDK's Credentials.Retrieve.
 	AWSCredentials func(ctx context.Context) (accessKeyID, secretAccessKey, sessionToken string, err error)
-	// RegistryURLs are the schema registry URLs (EBB_REGISTRY_URL, comma-separated).
+	// RegistryURLs are the schema registry URLs (EBB_REGISTRY_URL, comma-separated). An installation
+	// without Avro needs none.
 	RegistryURLs []string
 	// Namespace is the namespace of the installation (EBB_NAMESPACE). Run fails if the database
 	// belongs to another one.
 	Namespace string
-	// DataDir is the data directory of a local `ebb up`, which supplies any address that is still
-	// missing (EBB_DATA). The default is .ebb in the working directory or one of its parents.
+	// DataDir is the data directory of a local `ebb up`, which supplies the missing addresses
+	// if DSN or Brokers is not set (EBB_DATA). The default is .ebb in the working directory or one of its parents.
 	// [Client.Run] waits up to 30 seconds for that `ebb up` to start.
 	DataDir string
 	// OpsAddr is the listen address for /healthz, /readyz and /metrics (EBB_OPS). The default is a
@@ -64,8 +59,8 @@ type Config struct {
 	Logger *slog.Logger
 }
 
-// Client serves handlers. Create one with [NewClient], register handlers with [Add], then call
-// [Client.Run].
+// Client serves handlers. Create one with [NewClient], and register handlers with [Add]. Then pass it to
+// [github.com/ebbline/ebb.Run], which runs them inside Ebb, or call [Client.Run], which runs them alone.
 type Client struct {
 	cfg      Config
 	handlers map[string]gocall.Handler
@@ -96,7 +91,7 @@ func Add[In, Out any](c *Client, name string, h Handler[In, Out]) {
 	c.handlers[name] = adapt(h)
 }
 
-// Run serves the registered handlers until ctx is canceled. It then waits for running calls and
+// Run serves only the registered handlers, until ctx is canceled. It then waits for running calls and
 // returns nil. Calls that outlast their timeout or [Config.Grace] become in doubt.
 //
 // Run waits out PostgreSQL, Kafka and registry outages, and the recovery after a failover or restore.
@@ -105,29 +100,42 @@ func Add[In, Out any](c *Client, name string, h Handler[In, Out]) {
 // minor release or the one before it. Exit the process after an error. An error about a setting
 // names it, but never quotes its value.
 func (c *Client) Run(ctx context.Context) error {
-	if c.err != nil {
-		return c.err
-	}
-	if len(c.handlers) == 0 {
-		return errors.New("consumers: no handlers are registered")
-	}
-	svc, err := c.cfg.service(ctx)
-	if err != nil && errors.Is(err, ctx.Err()) { // canceled while waiting for `ebb up`
-		return nil
-	}
-	if err != nil {
-		return fmt.Errorf("consumers: %w", err)
-	}
-	svc.Name = heartbeat.Handlers(slices.Sorted(maps.Keys(c.handlers)))
-	err = host.Run(ctx, svc, host.Config{Handlers: c.handlers, Worker: process.WorkerName(), Lookup: config.OSLookup()})
+	err := c.serve(ctx)
 	if errors.Is(err, ctx.Err()) { // canceled during startup
 		return nil
 	}
 	return err
 }
 
-// service applies the defaults. It waits for a local `ebb up` if an address is missing.
-func (c Config) service(ctx context.Context) (svc service.Service, err error) {
+func (c *Client) serve(ctx context.Context) error {
+	program, err := c.program()
+	if err != nil {
+		return err
+	}
+	svc, _, err := c.cfg.settings(ctx)
+	if err != nil {
+		return fmt.Errorf("consumers: %w", err)
+	}
+	return program.Serve(ctx, svc)
+}
+
+// settings implements host.Program.Settings.
+func (c Config) settings(ctx context.Context) (svc service.Service, besideUp bool, err error) {
+	svc, err = c.service()
+	if err != nil {
+		return svc, false, err
+	}
+	if svc.DSN != "" && len(svc.Brokers) > 0 {
+		return svc, false, nil
+	}
+	err = discover(ctx, &svc.Config, c.dataDir())
+	return svc, true, err
+}
+
+func (c Config) dataDir() string { return cmp.Or(c.DataDir, os.Getenv("EBB_DATA"), ".ebb") }
+
+// service applies the defaults, and validates the result.
+func (c Config) service() (svc service.Service, err error) {
 	svc = service.Service{
 		Config: service.Config{
 			DSN: cmp.Or(c.DSN, os.Getenv("EBB_DSN")), DSNSource: "Config.DSN or EBB_DSN",
@@ -154,12 +162,7 @@ func (c Config) service(ctx context.Context) (svc service.Service, err error) {
 		return svc, errors.New("EBB_POOL_SIZE must be an integer")
 	}
 	svc.PoolSize = cmp.Or(c.PoolSize, int32(size))
-	dataDir := cmp.Or(c.DataDir, os.Getenv("EBB_DATA"), ".ebb")
-	if err := checkSettings(svc, dataDir); err != nil {
-		return svc, err
-	}
-	err = discover(ctx, &svc.Config, dataDir)
-	return svc, err
+	return svc, checkSettings(svc, c.dataDir())
 }
 
 // checkSettings validates the addresses, and the names that Ebb prints, before anything is dialed.
@@ -193,9 +196,6 @@ var errInvalidGrace = errors.New("the grace period (Config.Grace or EBB_GRACE) m
 
 // discover fills missing addresses from a local `ebb up`.
 func discover(ctx context.Context, cfg *service.Config, dir string) error {
-	if cfg.DSN != "" && len(cfg.Brokers) > 0 && len(cfg.Registry) > 0 {
-		return nil
-	}
 	dir, err := filepath.Abs(dir)
 	if err != nil {
 		return err
@@ -229,7 +229,7 @@ const (
 // awaitRunFile returns the addresses of a running `ebb up`. It ignores a file that an earlier run has left behind,
 // because the next run listens on other ports.
 func awaitRunFile(ctx context.Context, dir string, logger *slog.Logger) (runfile.File, error) {
-	const advice = "start `ebb up`, or set EBB_DSN, EBB_BROKERS and EBB_REGISTRY_URL"
+	const advice = "start `ebb up`, or set EBB_DSN and EBB_BROKERS"
 	deadline := time.Now().Add(startupWait)
 	for attempt := 0; ; attempt++ {
 		local, err := runfile.Find(dir)

@@ -25,11 +25,11 @@ func TestConfig_ResolvesNamespace(t *testing.T) {
 		{"", "", "postgres://other", ""},
 	} {
 		t.Setenv("EBB_NAMESPACE", c.variable)
-		svc, err := Config{Namespace: c.field, DSN: c.dsn, DataDir: dir}.service(t.Context())
+		svc, _, err := Config{Namespace: c.field, DSN: c.dsn, DataDir: dir}.settings(t.Context())
 		require.NoError(t, err)
 		require.EqualValues(t, c.want, svc.Namespace)
 	}
-	_, err := Config{Namespace: "EU", DataDir: dir}.service(t.Context())
+	_, err := Config{Namespace: "EU", DataDir: dir}.service()
 	require.ErrorContains(t, err, "invalid namespace")
 }
 
@@ -54,7 +54,7 @@ func TestConfig_WaitsForEbbUp(t *testing.T) {
 			time.AfterFunc(29*time.Second, func() { // the clock is simulated
 				written <- runfile.File{PID: os.Getpid(), DSN: "postgres://current"}.Write(cfg.DataDir)
 			})
-			svc, err := cfg.service(t.Context())
+			svc, _, err := cfg.settings(t.Context())
 			require.NoError(t, <-written)
 			require.NoError(t, err)
 			require.Equal(t, "postgres://current", svc.DSN)
@@ -70,7 +70,7 @@ func TestRun_GivesUpOnEbbUp(t *testing.T) {
 	Add(client, "vault", &fake{})
 	synctest.Test(t, func(t *testing.T) {
 		require.EqualError(t, client.Run(t.Context()), "consumers: waited 30s for `ebb up`, but "+runfile.Path(cfg.DataDir)+
-			" not found: start `ebb up`, or set EBB_DSN, EBB_BROKERS and EBB_REGISTRY_URL")
+			" not found: start `ebb up`, or set EBB_DSN and EBB_BROKERS")
 
 		require.NoError(t, leftBehind.Write(cfg.DataDir))
 		require.ErrorContains(t, client.Run(t.Context()), "run.json is from process 1073741824, which has exited: start `ebb up`")

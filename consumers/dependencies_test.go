@@ -19,7 +19,7 @@ func TestDependencies_OmitWhatOnlyEbbUses(t *testing.T) {
 	require.Contains(t, packages, "github.com/jackc/pgx/v5")
 
 	forbidden := []string{"github.com/aws", "github.com/twmb/franz-go/pkg/kfake"}
-	for _, dir := range []string{"cmd", "docs", "internal/console", "internal/embedded", "internal/ops", "internal/recovery", "test"} {
+	for _, dir := range []string{"cmd", "docs", "internal/console", "internal/embedded", "internal/ops", "internal/recovery", "internal/services", "test"} {
 		require.DirExists(t, "../"+dir)
 		forbidden = append(forbidden, "github.com/ebbline/ebb/"+dir)
 	}
@@ -34,7 +34,7 @@ func TestConfig_AmazonMSKRequiresCredentials(t *testing.T) {
 	t.Setenv("EBB_KAFKA_SASL", "AWS_MSK_IAM")
 	cfg := Config{DSN: "postgres://db/ebb", Brokers: []string{"kafka:9098"}, RegistryURLs: []string{"http://registry"}}
 	check := func() error {
-		svc, err := cfg.service(t.Context())
+		svc, err := cfg.service()
 		require.NoError(t, err)
 		_, err = svc.Env()
 		return err

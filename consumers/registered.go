@@ -1,10 +1,21 @@
 package consumers
 
-import "github.com/ebbline/ebb/internal/destinations/gocall"
+import (
+	"errors"
+
+	"github.com/ebbline/ebb/consumers/host"
+)
 
 func init() {
-	gocall.Registered = func(client any) (map[string]gocall.Handler, error) {
-		c := client.(*Client)
-		return c.handlers, c.err
+	host.ProgramOf = func(client any) (host.Program, error) { return client.(*Client).program() }
+}
+
+func (c *Client) program() (host.Program, error) {
+	if c.err != nil {
+		return host.Program{}, c.err
 	}
+	if len(c.handlers) == 0 {
+		return host.Program{}, errors.New("consumers: no handlers are registered; call consumers.Add")
+	}
+	return host.Program{Handlers: &host.Handlers{ByName: c.handlers}, Settings: c.cfg.settings}, nil
 }

@@ -15,7 +15,7 @@ import (
 
 // retentionFlags holds the retention period flag.
 type retentionFlags struct {
-	Keep time.Duration `help:"Retention period for finished aggregates and their events, requests, responses and outbox rows. Expired aggregates cannot be undone or replayed. A source file can extend it." default:"90d"`
+	Keep time.Duration `help:"Retention period for finished aggregates and their events, requests, responses and outbox rows. Expired aggregates cannot be undone or replayed. A source file can extend it." default:"90d" env:"EBB_KEEP"`
 }
 
 type retentionCmd struct {

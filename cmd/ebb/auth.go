@@ -2,7 +2,6 @@ package main
 
 import (
 	"fmt"
-	"net"
 	"os"
 	"os/user"
 	"slices"
@@ -11,6 +10,7 @@ import (
 
 	"github.com/ebbline/ebb/cmd/internal/cmderr"
 	"github.com/ebbline/ebb/internal/console/signin"
+	"github.com/ebbline/ebb/internal/services"
 	"github.com/ebbline/ebb/internal/store/sagastore"
 )
 
@@ -20,30 +20,15 @@ type authFlags struct {
 	AllowAnyone bool   `help:"Allow listening on non-loopback addresses without --users. Anyone who can connect has full access." env:"EBB_ALLOW_ANYONE"`
 }
 
-// newGate returns the authentication gate for addr. Without --users, addr must be a loopback
-// address unless --allow-anyone is set.
+// newGate returns the authentication gate for addr.
 func (a authFlags) newGate(e *env, addr string) (*signin.Gate, error) {
-	if a.Users == "" && !a.AllowAnyone && addr != "" && !isLoopback(addr) {
-		return nil, cmderr.Usage(fmt.Errorf("--http %s: a non-loopback address requires authentication; "+
-			"set --users, or use --allow-anyone to give everyone full access", addr))
-	}
-	anyone := "anonymous"
-	if !a.AllowAnyone {
-		anyone = e.operator
-	}
-	g, err := signin.NewGate(signin.Config{UsersFile: a.Users, AnonymousName: anyone, Logger: e.log})
+	access := services.Access{UsersFile: a.Users, AllowAnyone: a.AllowAnyone, Operator: e.operator}
+	gate, err := access.NewGate(addr, e.log)
 	if err != nil {
-		return nil, cmderr.Usage(fmt.Errorf("--users or EBB_USERS: %w", err))
+		return nil, cmderr.Usage(err)
 	}
-	e.gate = g
-	return g, nil
-}
-
-// isLoopback reports whether addr is a loopback address.
-func isLoopback(addr string) bool {
-	host, _, err := net.SplitHostPort(addr)
-	ip := net.ParseIP(host)
-	return err == nil && (host == "localhost" || ip != nil && ip.IsLoopback())
+	e.gate = gate
+	return gate, nil
 }
 
 // auditInfo returns the audit information for a change made by this command.

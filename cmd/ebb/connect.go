@@ -9,6 +9,7 @@ import (
 
 	"github.com/ebbline/ebb/cmd/internal/dial"
 	"github.com/ebbline/ebb/internal/destinations/awsauth"
+	"github.com/ebbline/ebb/internal/ops/setup"
 	"github.com/ebbline/ebb/internal/process/names"
 	"github.com/ebbline/ebb/internal/process/runfile"
 	"github.com/ebbline/ebb/internal/store/service"
@@ -101,18 +102,12 @@ func (w *connFlags) fillFromRunFile() error {
 	return nil
 }
 
-// partitions returns the partition count for new topics. `ebb up` runs everything in a single
-// process, so it needs only one.
-func (w *connFlags) partitions() int32 {
-	if w.embedded.kafka {
-		return 1
-	}
-	return 12
-}
+// partitions returns the partition count for new topics.
+func (w *connFlags) partitions() int32 { return setup.Partitions(w.embedded.kafka) }
 
 // slotFlag names the replication slot.
 type slotFlag struct {
-	Slot string `help:"Replication slot name. Defaults to the slot of the running ebb up instance, or ${slot}." placeholder:"NAME" group:"Connection"`
+	Slot string `help:"Replication slot name. Defaults to the slot of the running ebb up instance, or ${slot}." env:"EBB_SLOT" placeholder:"NAME" group:"Connection"`
 }
 
 // withSlot returns w with the slot name applied.

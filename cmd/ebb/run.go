@@ -74,10 +74,10 @@ func limitMemory(budget mebibytes) {
 // service returns the service that the flags describe.
 func (e *env) service(name string, w connFlags, v serverFlags) service.Service {
 	problems := func() []string {
-		if e.gate != nil && e.gate.Stale() {
-			return []string{"the users file is missing or invalid, so the previous users still have access"}
+		if e.gate == nil {
+			return nil
 		}
-		return nil
+		return e.gate.Problems()
 	}
 	w = v.withPool(w)
 	return service.Service{

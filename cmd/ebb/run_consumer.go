@@ -33,6 +33,6 @@ func (c *consumerCmd) Run(e *env) error {
 	limitMemory(c.MemoryBudget)
 	return host.Run(e.ctx, e.service(heartbeat.Consumer(c.Destination), c.withSchemaFile(c.connFlags), c.serverFlags), host.Config{
 		Only: c.Destination, Batch: c.Batch, Worker: process.WorkerName(), Lookup: services.Lookup(),
-		MemoryBudget: c.MemoryBudget.bytes(),
+		MemoryBudget: c.MemoryBudget.bytes(), ServeHTTP: true,
 	})
 }

@@ -10,7 +10,6 @@ import (
 	"github.com/ebbline/ebb/debezium/connector"
 	"github.com/ebbline/ebb/internal/kafka/auth"
 	"github.com/ebbline/ebb/internal/ops/health"
-	"github.com/ebbline/ebb/internal/ops/setup"
 	"github.com/ebbline/ebb/internal/process/heartbeat"
 	"github.com/ebbline/ebb/internal/process/lifecycle"
 	"github.com/ebbline/ebb/internal/recovery/failover"
@@ -36,10 +35,7 @@ type failoverFlag struct {
 	Failover string `help:"Whether a failover of Ebb's database can lose commits: lossy or lossless. Declare lossless only with strictly synchronous replication; no step is then in doubt after a failover." enum:"lossy,lossless" default:"lossy" env:"EBB_FAILOVER" placeholder:"KIND"`
 }
 
-// failoverConfig returns the configuration of automatic recoveries, without Kafka Connect.
-func (f failoverFlag) failoverConfig(w connFlags, conn service.Config) failover.Config {
-	return failover.Config{Conn: conn, Topics: setup.OwnTopics(w.Namespace, w.partitions(), 0), Lossless: f.Failover == "lossless"}
-}
+func (f failoverFlag) isLossless() bool { return f.Failover == "lossless" }
 
 type monitorCmd struct {
 	connFlags
@@ -98,7 +94,7 @@ func (c *monitorCmd) Run(e *env) error {
 	if err != nil {
 		return err
 	}
-	recoveries := c.failoverConfig(w, svc.Config)
+	recoveries := services.FailoverConfig(svc.Config, c.isLossless())
 	recoveries.Connect = cfg.Connect
 	cfg.Failovers, err = failover.New(recoveries)
 	if err != nil {

@@ -9,6 +9,7 @@ import (
 
 	"github.com/ebbline/ebb/cmd/internal/dev"
 	"github.com/ebbline/ebb/cmd/internal/infra"
+	"github.com/ebbline/ebb/consumers/host"
 	"github.com/ebbline/ebb/internal/console/signin"
 	"github.com/ebbline/ebb/internal/ops/health"
 	"github.com/ebbline/ebb/internal/process"
@@ -54,17 +55,25 @@ func (c *upCmd) serve(e *env, servers *infra.Servers, listeners dev.Listeners, g
 		}
 		u.sample = &cfg
 	}
-	failovers, err := failover.New(c.failoverConfig(u.conn, svc.Config))
+	var handlers *host.Handlers
+	if u.sample != nil || sampleIsRegistered(servers) { // any other project may have its own handler of the same name
+		handlers, err = dev.SampleHandlers(servers.RunFile.Simulator)
+		if err != nil {
+			return err
+		}
+	}
+	svc.Handlers = handlers.Names()
+	failovers, err := failover.New(services.FailoverConfig(svc.Config, c.isLossless()))
 	if err != nil {
 		return err
 	}
 	sourceDir, destinationDir := c.dirs(servers)
 	u.all = dev.Up{
 		AllConfig: services.AllConfig{
-			Service: svc, Gate: gate, Batch: c.Batch, MemoryBudget: c.MemoryBudget.bytes(),
+			Service: svc, Gate: gate, Handlers: handlers, Batch: c.Batch, MemoryBudget: c.MemoryBudget.bytes(),
 			Keep: c.Keep, AuditInterval: c.AuditInterval, Failovers: failovers,
 		},
-		Servers: servers, Listeners: listeners, Sample: u.sample != nil || sampleIsRegistered(servers),
+		Servers: servers, Listeners: listeners,
 		Sources: sourceDir, Destinations: destinationDir, Partitions: c.Partitions,
 		Simulator: simulatorConfig(e, cmp.Or(c.Ledger, filepath.Join(c.Data, "simulator.ledger")), c.Quiet, c.Sync),
 	}
@@ -124,7 +133,10 @@ func (u *upServices) runSession(e *env, g *lifecycle.Group, ops *lifecycle.Ops) 
 		u.addDemo(e, g, u.servers, s.Store.Views)
 	}
 	u.started = true
-	err = e.runService(heartbeat.Up, s.Env, g, ops)
+	if err := service.CheckSchema(e.ctx, s.DSN); err != nil {
+		return err
+	}
+	err = u.all.Service.RunGroup(e.ctx, s.Env, g, ops)
 	if !service.AwaitsRecovery(err) {
 		printOpenSagas(e, s)
 	}

@@ -10,6 +10,7 @@ import (
 	"strings"
 
 	"github.com/ebbline/ebb/consumers"
+	"github.com/ebbline/ebb/consumers/host"
 	"github.com/ebbline/ebb/internal/destinations/config"
 	"github.com/ebbline/ebb/internal/destinations/gocall"
 	"github.com/ebbline/ebb/internal/ops/apply"
@@ -20,14 +21,11 @@ import (
 func newHandlers(register func(*consumers.Client)) (map[string]gocall.Handler, error) {
 	client := consumers.NewClient(consumers.Config{})
 	register(client)
-	handlers, err := gocall.Registered(client)
+	program, err := host.ProgramOf(client)
 	if err != nil {
 		return nil, err
 	}
-	if len(handlers) == 0 {
-		return nil, errors.New("consumertest: no handlers are registered; call consumers.Add")
-	}
-	return handlers, nil
+	return program.Handlers.ByName, nil
 }
 
 func namesOf(handlers map[string]gocall.Handler) []string { return slices.Sorted(maps.Keys(handlers)) }

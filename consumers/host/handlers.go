@@ -12,20 +12,49 @@ import (
 	"github.com/ebbline/ebb/internal/destinations"
 	"github.com/ebbline/ebb/internal/destinations/config"
 	"github.com/ebbline/ebb/internal/destinations/gocall"
-	"github.com/ebbline/ebb/internal/process/heartbeat"
 	"github.com/ebbline/ebb/internal/process/lifecycle"
 	"github.com/ebbline/ebb/internal/store/sagastore"
 )
 
-// addHandlers sets up the state that the handlers of this process share.
-func (h *host) addHandlers(g *lifecycle.Group) {
-	h.hung = cmp.Or(h.hung, new(gocall.Hung))
+// Handlers holds the Go handlers of a process. One value must serve all of its sessions, because a call can outlive its session.
+type Handlers struct {
+	// ByName holds the handlers by destination.
+	ByName map[string]gocall.Handler
+	// MayBeUnused says that a handler without a destination file is no error, because it is part of the ebb command.
+	MayBeUnused bool
+
+	hung gocall.Hung
+}
+
+// Names returns the sorted destinations of the handlers. h may be nil.
+func (h *Handlers) Names() []string {
+	if h == nil {
+		return nil
+	}
+	return slices.Sorted(maps.Keys(h.ByName))
+}
+
+// Find returns the handler that has the first of the names.
+func (h *Handlers) Find(names []string) (handler gocall.Handler, found bool) {
+	for _, name := range names {
+		if handler, ok := h.ByName[name]; ok {
+			return handler, true
+		}
+	}
+	return gocall.Handler{}, false
+}
+
+// addHandlers sets up the state that the handlers of this session share.
+func (h *host) addHandlers(g *lifecycle.Group) error {
+	if h.Handlers.hung.Running() { // the call has lost its lock, so only an exit keeps it from overlapping with the next attempt
+		return errors.New("cannot resume after the recovery, because an earlier handler call has not returned")
+	}
 	h.locks = gocall.NewLocks(h.session.Env)
 	stopping, stop := context.WithCancel(context.Background())
 	h.stopping = stopping
 	h.session.OnClose(h.locks.Close)
 	h.ops.Check("handlers", h.checkRegistered)
-	h.ops.Check("handler calls", func(context.Context) error { return h.hung.Err() })
+	h.ops.Check("handler calls", func(context.Context) error { return h.Handlers.hung.Err() })
 	g.Add("handlers", func(ctx context.Context) error {
 		if err := h.checkRegistered(ctx); err != nil {
 			h.session.Logger.WarnContext(ctx, "the destination files do not match the handlers", "error", err)
@@ -34,16 +63,7 @@ func (h *host) addHandlers(g *lifecycle.Group) {
 		stop()
 		return nil
 	})
-}
-
-// newReporter returns a reporter that tells `ebb status` that a destination's handler is served. The
-// process's own heartbeat reports any failures.
-func (h *host) newReporter(destination string) *heartbeat.Reporter {
-	return &heartbeat.Reporter{
-		Env:      h.session.Env,
-		Service:  heartbeat.Handlers([]string{destination}),
-		Failures: func() []string { return nil },
-	}
+	return nil
 }
 
 // abandonAfter returns a channel that is closed shortly after grace has passed in a shutdown. The
@@ -63,9 +83,9 @@ func (h *host) checkRegistered(ctx context.Context) error {
 		return err
 	}
 	latest := sagastore.Latest(versions)
-	for _, name := range slices.Sorted(maps.Keys(h.Handlers)) {
+	for _, name := range h.Handlers.Names() {
 		declared := latest[name] != nil && destinations.IsHandler(latest[name])
-		if !declared && !h.BuiltIn {
+		if !declared && !h.Handlers.MayBeUnused {
 			err = errors.Join(err, fmt.Errorf("no destination file with `destination: %s` and `handler: go` is registered", name))
 		}
 	}
@@ -80,18 +100,16 @@ func (h *host) checkRegistered(ctx context.Context) error {
 
 // handlerOf returns this process's handler for a destination, under its own name or another.
 func (h *host) handlerOf(file *config.Spec, latest map[string]*sagastore.Version) (gocall.Handler, bool) {
-	for _, name := range destinations.HandlerNames(latest, file.Name) {
-		if handler, ok := h.Handlers[name]; ok && file.Handler {
-			return handler, true
-		}
+	if !file.Handler {
+		return gocall.Handler{}, false
 	}
-	return gocall.Handler{}, false
+	return h.Handlers.Find(destinations.HandlerNames(latest, file.Name))
 }
 
 // handlerFor returns the caller for a destination, or nil if this process has no handler for it. It fails if the
 // file does not fit the handler, so that the destination's steps wait.
 func (h *host) handlerFor(ctx context.Context, d destinations.Destination) (*gocall.Caller, error) {
-	if !d.File.Handler || len(h.Handlers) == 0 {
+	if !d.File.Handler || h.Handlers == nil {
 		return nil, nil
 	}
 	versions, err := h.session.Store.Registry.Versions(ctx)
@@ -107,5 +125,6 @@ func (h *host) handlerFor(ctx context.Context, d destinations.Destination) (*goc
 			return nil, err
 		}
 	}
-	return &gocall.Caller{Handler: handler, Locks: h.locks, Abandon: h.abandonAfter(cmp.Or(h.grace, d.File.Timeout)), Hung: h.hung}, nil
+	abandon := h.abandonAfter(cmp.Or(h.Grace, d.File.Timeout))
+	return &gocall.Caller{Handler: handler, Locks: h.locks, Abandon: abandon, Hung: &h.Handlers.hung}, nil
 }

@@ -1,5 +1,5 @@
 // Package host assembles the consumer service. [Run] is the entry point of both `ebb run consumer`
-// and programs that serve Go handlers.
+// and programs that serve only Go handlers. A process that runs all services calls [Add].
 //
 // This package is not a supported API, and can change in any release.
 package host
@@ -27,12 +27,10 @@ import (
 type Config struct {
 	// Only restricts the process to one destination. Empty means all.
 	Only string
-	// Handlers are the Go handlers to serve, by destination. A process serves either handlers or,
-	// if there are none, HTTP destinations.
-	Handlers map[string]gocall.Handler
-	// BuiltIn says that the process is the ebb command, which serves HTTP destinations as well as
-	// Handlers. A handler that no destination file declares is then unused, and not an error.
-	BuiltIn bool
+	// Handlers are the Go handlers to serve. It may be nil.
+	Handlers *Handlers
+	// ServeHTTP says that the process serves the HTTP destinations, as well as any handlers.
+	ServeHTTP bool
 	// Batch is the maximum batch size per transaction. Zero selects the default.
 	Batch int
 	// MemoryBudget is worker.ProcessConfig.MemoryBudget. Zero selects the default.
@@ -40,41 +38,36 @@ type Config struct {
 	// Worker identifies this process in claims.
 	Worker string
 	Lookup config.Lookup
-
-	grace time.Duration
-	hung  *gocall.Hung
+	// Grace is service.Service.Grace. [Run] sets it.
+	Grace time.Duration
 }
-
-func (c Config) servesHTTP() bool { return c.BuiltIn || len(c.Handlers) == 0 }
 
 // Run runs the consumer service until ctx is canceled or the service fails.
 func Run(ctx context.Context, svc service.Service, cfg Config) error {
-	cfg.grace = svc.Grace
-	cfg.hung = new(gocall.Hung)
+	cfg.Grace = svc.Grace
 	return svc.Run(ctx, 8, func(g *lifecycle.Group, ops *lifecycle.Ops, s *service.Session) error {
-		if cfg.hung.Running() { // it has lost its lock, so only an exit keeps it from overlapping with the next attempt
-			return errors.New("cannot resume after the recovery, because an earlier handler call has not returned")
-		}
 		p := NewProcess(g, s, worker.ProcessConfig{
 			Worker: cfg.Worker, Batch: cfg.Batch, Grace: svc.Grace, Metrics: worker.NewMetrics(ops.Registry), MemoryBudget: cfg.MemoryBudget,
 		})
-		Add(g, ops, s, p, cfg)
-		return nil
+		return Add(g, ops, s, p, cfg)
 	})
 }
 
-// Add adds the consumers to an existing service.
-func Add(g *lifecycle.Group, ops *lifecycle.Ops, s *service.Session, p *worker.Process, cfg Config) {
+// Add adds the consumers to an existing service. It fails if a handler's call from an earlier session still runs.
+func Add(g *lifecycle.Group, ops *lifecycle.Ops, s *service.Session, p *worker.Process, cfg Config) error {
 	h := &host{Config: cfg, session: s, process: p, ops: ops}
 	runner := destinations.New(destinations.Config{Env: s.Env, Versions: s.Store.Registry, Only: cfg.Only, Run: h.consume})
 	ops.Check(destinations.ReadinessCheck, func(context.Context) error { return runner.Err() })
-	if len(cfg.Handlers) > 0 {
-		h.addHandlers(g)
+	if cfg.Handlers != nil {
+		if err := h.addHandlers(g); err != nil {
+			return err
+		}
 	}
-	if cfg.servesHTTP() {
+	if cfg.ServeHTTP {
 		ops.Check("destination settings", ResolveCheck(s.Store.Registry, cfg.Lookup, cfg.Only))
 	}
 	g.Add("consumers", s.Ready(runner.Run))
+	return nil
 }
 
 type host struct {
@@ -93,10 +86,10 @@ func (h *host) consume(ctx context.Context, d destinations.Destination) error {
 	if err != nil {
 		return err
 	}
-	if handler == nil && d.File.Handler && d.Removed && h.servesHTTP() {
+	if handler == nil && d.File.Handler && d.Removed && h.ServeHTTP {
 		return h.readWithoutHandler(ctx, d.File)
 	}
-	if handler == nil && (d.File.Handler || !h.servesHTTP()) { // another process serves it
+	if handler == nil && (d.File.Handler || !h.ServeHTTP) { // another process serves it
 		<-ctx.Done()
 		return nil
 	}
@@ -125,9 +118,6 @@ func (h *host) consume(ctx context.Context, d destinations.Destination) error {
 	var g lifecycle.Group
 	g.Add("do", c.Run)
 	g.Add("undo", func(ctx context.Context) error { return h.process.Undo(ctx, worker.DestinationOf(ep, d.Version)) })
-	if h.BuiltIn { // the heartbeat of `ebb up` names no handlers
-		g.Add("heartbeat", h.newReporter(d.File.Name).Run)
-	}
 	return g.Run(ctx)
 }
 

@@ -224,14 +224,15 @@ func stoppedIn(in heartbeat.Instance) []string {
 	return strings.Split(names, ", ")
 }
 
-// IsServedBy reports whether a service, as named in its heartbeats, makes the calls of a destination in latest.
-func IsServedBy(latest map[string]*sagastore.Version, destination, service string) bool {
+// IsServedBy reports whether a process makes the calls of a destination in latest.
+func IsServedBy(latest map[string]*sagastore.Version, destination string, in heartbeat.Instance) bool {
 	if IsHandler(latest[destination]) {
-		hasHandler := func(name string) bool { return slices.Contains(heartbeat.HandlersOf(service), name) }
+		hasHandler := func(name string) bool { return slices.Contains(in.Handlers, name) }
 		return slices.ContainsFunc(HandlerNames(latest, destination), hasHandler)
 	}
-	if heartbeat.RunsAll(service) || service == heartbeat.Consumer("") {
+	if heartbeat.RunsAll(in.Service) || in.Service == heartbeat.Consumer("") {
 		return true
 	}
-	return slices.ContainsFunc(sagastore.Lineage(latest, destination), func(name string) bool { return service == heartbeat.Consumer(name) })
+	isItsConsumer := func(name string) bool { return in.Service == heartbeat.Consumer(name) }
+	return slices.ContainsFunc(sagastore.Lineage(latest, destination), isItsConsumer)
 }

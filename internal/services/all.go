@@ -8,7 +8,6 @@ import (
 	"github.com/ebbline/ebb/consumers/worker"
 	"github.com/ebbline/ebb/internal/console/signin"
 	"github.com/ebbline/ebb/internal/destinations/config"
-	"github.com/ebbline/ebb/internal/destinations/gocall"
 	"github.com/ebbline/ebb/internal/process/lifecycle"
 	"github.com/ebbline/ebb/internal/recovery/failover"
 	"github.com/ebbline/ebb/internal/store/service"
@@ -26,15 +25,15 @@ type AllConfig struct {
 	MemoryBudget int64 // see worker.ProcessConfig
 	// Lookup resolves the references in source and destination files.
 	Lookup config.Lookup
-	// Handlers holds the Go handlers that are part of the binary, by destination. It may be nil.
-	Handlers map[string]gocall.Handler
+	// Handlers holds the Go handlers that are part of the binary. It may be nil.
+	Handlers *host.Handlers
 
 	Keep          time.Duration // the retention period
 	AuditInterval time.Duration
 	Failovers     *failover.Recoverer
 }
 
-// AddAll adds the console, relay, monitor, compensator and consumers to g, as `ebb run all` and `ebb up` run them.
+// AddAll adds the console, relay, monitor, compensator and consumers to g, as [RunAll] and `ebb up` run them.
 // The console serves whatever mux has no route for.
 func AddAll(g *lifecycle.Group, ops *lifecycle.Ops, mux *http.ServeMux, s *service.Session, cfg AllConfig) error {
 	if err := AddConsole(mux, s, cfg.Gate); err != nil {
@@ -58,7 +57,10 @@ func AddAll(g *lifecycle.Group, ops *lifecycle.Ops, mux *http.ServeMux, s *servi
 	if err := AddCompensator(g, ops, s, p, cfg.Lookup); err != nil {
 		return err
 	}
-	host.Add(g, ops, s, p, host.Config{Worker: cfg.Worker, Lookup: cfg.Lookup, Handlers: cfg.Handlers, BuiltIn: true})
+	consuming := host.Config{Worker: cfg.Worker, Lookup: cfg.Lookup, Handlers: cfg.Handlers, ServeHTTP: true, Grace: cfg.Service.Grace}
+	if err := host.Add(g, ops, s, p, consuming); err != nil {
+		return err
+	}
 	cfg.Service.Serve(g, "http", cfg.Service.API, PublicHandler(cfg.Gate, ops, mux))
 	return nil
 }

@@ -11,6 +11,7 @@ import (
 	"github.com/ebbline/ebb/internal/ops/apply"
 	"github.com/ebbline/ebb/internal/ops/provision"
 	"github.com/ebbline/ebb/internal/ops/retention"
+	"github.com/ebbline/ebb/internal/ops/setup"
 	"github.com/ebbline/ebb/internal/ops/traces"
 	"github.com/ebbline/ebb/internal/process"
 	"github.com/ebbline/ebb/internal/process/lifecycle"
@@ -141,6 +142,12 @@ func addTraces(g *lifecycle.Group, cfg MonitorConfig) error {
 		return traces.Run(ctx, traces.Config{Env: cfg.Env, Collector: collector, Decoder: schemas.NewCodec(registry)})
 	})
 	return nil
+}
+
+// FailoverConfig returns the configuration of automatic recoveries, without Kafka Connect.
+func FailoverConfig(conn service.Config, lossless bool) failover.Config {
+	partitions := setup.Partitions(conn.EmbeddedKafka)
+	return failover.Config{Conn: conn, Topics: setup.OwnTopics(conn.Namespace, partitions, 0), Lossless: lossless}
 }
 
 // RecoverAndCheck wraps the check of a waiting service, so that it first recovers Ebb's database if

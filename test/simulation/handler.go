@@ -8,6 +8,7 @@ import (
 	"net/http"
 
 	"github.com/ebbline/ebb/consumers"
+	"github.com/ebbline/ebb/consumers/host"
 	"github.com/ebbline/ebb/internal/destinations/config"
 	"github.com/ebbline/ebb/internal/destinations/gocall"
 	"github.com/ebbline/ebb/internal/destinations/httpcall"
@@ -38,8 +39,11 @@ type handlerCall = consumers.Call[handlerInput]
 func (w *world) newCaller(destination string) (*gocall.Caller, error) {
 	client := consumers.NewClient(consumers.Config{})
 	consumers.Add(client, destination, handler{w, destination})
-	handlers, err := gocall.Registered(client)
-	return &gocall.Caller{Handler: handlers[destination], Locks: gocall.NoLocks{}}, err
+	program, err := host.ProgramOf(client)
+	if err != nil {
+		return nil, err
+	}
+	return &gocall.Caller{Handler: program.Handlers.ByName[destination], Locks: gocall.NoLocks{}}, nil
 }
 
 func (h handler) Do(_ context.Context, call handlerCall) (handlerOutput, error) {

@@ -30,11 +30,10 @@ func (l Listeners) Close() {
 
 // Up runs the services of [services.AddAll] on the embedded servers, together with the watcher and the simulator.
 type Up struct {
-	// AllConfig needs no Worker, Lookup or Handlers.
+	// AllConfig needs no Worker or Lookup.
 	services.AllConfig
 	Servers   *infra.Servers
 	Listeners Listeners
-	Sample    bool // whether to serve the sample's Go handler
 
 	Sources, Destinations apply.Dir
 	Partitions            int32            // of the sources' topics
@@ -119,10 +118,6 @@ func (u *Up) Add(ctx context.Context, g *lifecycle.Group, ops *lifecycle.Ops, s 
 	cfg := u.AllConfig
 	cfg.Worker = "up" // a lock on the data directory rules out a second replica
 	cfg.Lookup = simulatorLookup(u.Servers.RunFile.Simulator)
-	cfg.Handlers, err = u.bundledHandlers(cfg.Lookup)
-	if err != nil {
-		return err
-	}
 	return services.AddAll(g, ops, mux, s, cfg)
 }
 

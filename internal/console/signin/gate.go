@@ -90,16 +90,19 @@ func (g *Gate) current() *users {
 	return g.users
 }
 
-// Stale reports whether the users file is missing or invalid, so that an earlier version still
+// Problems returns a message for `ebb status` if the users file is missing or invalid, so that an earlier version still
 // applies. The error is only logged, because it may quote the file.
-func (g *Gate) Stale() bool {
+func (g *Gate) Problems() []string {
 	if g.UsersFile == "" {
-		return false
+		return nil
 	}
 	g.current()
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	return g.failure != ""
+	if g.failure == "" {
+		return nil
+	}
+	return []string{"the users file is missing or invalid, so the previous users still have access"}
 }
 
 // Handler wraps next with authentication and responds with 401 to unauthenticated requests.

@@ -243,13 +243,13 @@ func TestGate_StaleWhileUsersFileIsUnusable(t *testing.T) {
 	gate, err := signin.NewGate(config(path))
 	require.NoError(t, err)
 	require.NoError(t, os.Rename(path, path+".old"))
-	require.True(t, gate.Stale())
+	require.NotEmpty(t, gate.Problems())
 	for _, text := range []string{"", "users: ["} {
 		require.NoError(t, os.WriteFile(path, []byte(text), 0o600))
-		require.True(t, gate.Stale(), text)
+		require.NotEmpty(t, gate.Problems(), text)
 	}
 	require.NoError(t, os.Rename(path+".old", path))
-	require.False(t, gate.Stale())
+	require.Empty(t, gate.Problems())
 }
 
 func TestGate_ServesOnlyItsOwnAssetsWithoutCredentials(t *testing.T) {

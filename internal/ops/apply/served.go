@@ -61,7 +61,7 @@ func checkReadyInstance(name string, latest map[string]*sagastore.Version, insta
 		reason += "; orders wait for it, so correct the handler's image or settings and deploy again, instead of rolling back"
 	}
 	for _, in := range instances {
-		if !destinations.IsServedBy(latest, name, in.Service) {
+		if !destinations.IsServedBy(latest, name, in) {
 			continue
 		}
 		if len(in.Failures) == 0 {

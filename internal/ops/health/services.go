@@ -113,6 +113,9 @@ func sharedSilenceFinding(instances []heartbeat.Instance) inspect.Finding {
 
 // startFix returns the fix that starts a service.
 func startFix(service string) suggest.Fix {
+	if service == heartbeat.Library {
+		return suggest.Fix{Note: "start the program that calls `ebb.Run`"}
+	}
 	if heartbeat.HandlersOf(service) != nil {
 		return suggest.Fix{Note: "start the program that registers the handler with `consumers.Add`"}
 	}
@@ -121,7 +124,8 @@ func startFix(service string) suggest.Fix {
 
 // isAboutAllServices reports whether the subject of a finding is a process that runs all services.
 func isAboutAllServices(f inspect.Finding) bool {
-	return f.Subject == serviceSubject(heartbeat.All) || f.Subject == serviceSubject(heartbeat.Up)
+	service, isService := strings.CutPrefix(f.Subject, serviceSubject(""))
+	return isService && heartbeat.RunsAll(service)
 }
 
 // hasStarted reports whether a service has a process, even a dead one.
@@ -151,7 +155,7 @@ func (p *probe) reportMissing(service, message string) {
 
 func (p *probe) reportMissingServices(latest map[string]*sagastore.Version) {
 	unserved := slices.DeleteFunc(slices.Sorted(maps.Keys(latest)), func(name string) bool {
-		serves := func(in heartbeat.Instance) bool { return destinations.IsServedBy(latest, name, in.Service) }
+		serves := func(in heartbeat.Instance) bool { return destinations.IsServedBy(latest, name, in) }
 		return latest[name].Removed || destinations.IsHandler(latest[name]) || p.anyInstance(serves)
 	})
 	if len(unserved) > 0 {
@@ -169,7 +173,7 @@ func (p *probe) reportMissingServices(latest map[string]*sagastore.Version) {
 func (p *probe) reportMissingHandlers(latest map[string]*sagastore.Version) {
 	for _, name := range slices.Sorted(maps.Keys(latest)) {
 		serves := func(in heartbeat.Instance) bool {
-			return in.Alive() && destinations.IsServedBy(latest, name, in.Service)
+			return in.Alive() && destinations.IsServedBy(latest, name, in)
 		}
 		if v := latest[name]; !v.Removed && destinations.IsHandler(v) && !p.anyInstance(serves) {
 			p.reportMissing(heartbeat.Handlers([]string{name}), "no process serves the Go handler "+name)

@@ -41,6 +41,15 @@ func Migrate(ctx context.Context, dsn string, ns names.Namespace, slot string) (
 	return cdc.StartOwn(ctx, conn, slot)
 }
 
+// Partitions returns the default partition count for new topics. `ebb up` runs everything in a single process, so its
+// broker needs only one.
+func Partitions(embeddedKafka bool) int32 {
+	if embeddedKafka {
+		return 1
+	}
+	return 12
+}
+
 // OwnTopics returns the topics that the main slot writes to. Events are retained for a week, and the
 // records needed to rebuild the saga store for a month.
 func OwnTopics(ns names.Namespace, partitions int32, replication int16) (out []topics.Spec) {

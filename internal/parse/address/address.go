@@ -82,3 +82,12 @@ func isPort(text string) bool {
 	_, err := net.LookupPort("tcp", text) // it does not use the network
 	return err == nil
 }
+
+// IsLoopbackListener reports whether only this machine can reach a listen address.
+func IsLoopbackListener(addr string) bool {
+	host, _, err := net.SplitHostPort(addr)
+	if err != nil {
+		return false
+	}
+	return host == "localhost" || net.ParseIP(host).IsLoopback()
+}

@@ -43,10 +43,12 @@ const (
 const (
 	All = "all" // `ebb run all`
 	Up  = "up"  // `ebb up`
+	// Library is a program that imports Ebb, and runs it beside its Go handlers.
+	Library = "ebb.Run"
 )
 
 // RunsAll reports whether a service is the consumers, compensator, relay, monitor and console in one.
-func RunsAll(service string) bool { return service == All || service == Up }
+func RunsAll(service string) bool { return service == All || service == Up || service == Library }
 
 // Compensator is the service name of `ebb run compensator`.
 const Compensator = "compensator"
@@ -82,7 +84,10 @@ func Streams(service string, needsRelay bool) bool {
 
 const handlerPrefix = "handler "
 
-// Handlers returns the service name of a program that serves Go handlers for the destinations.
+// handlersSeparator joins the stored name of a service that runs all others to the list of its Go handlers.
+const handlersSeparator = " with "
+
+// Handlers returns the service name of a program that serves only the Go handlers of the destinations.
 func Handlers(destinations []string) string { return handlerPrefix + strings.Join(destinations, ",") }
 
 // HandlersOf returns the destinations in a service name from Handlers, or nil for any other
@@ -95,10 +100,10 @@ func HandlersOf(service string) []string {
 }
 
 // Program returns what a user runs to start a service, such as "ebb run consumer --destination billing".
-// For a program that serves Go handlers, it returns the service name.
+// For a user's own program, it returns the service name.
 func Program(service string) string {
 	switch {
-	case HandlersOf(service) != nil:
+	case service == Library || HandlersOf(service) != nil:
 		return service
 	case service == Up || service == Apply:
 		return "ebb " + service
@@ -112,6 +117,8 @@ type Reporter struct {
 	process.Env
 	// Service is the ebb subcommand that starts the service. Replicas have the same name.
 	Service string
+	// Handlers lists the destinations whose Go handlers run in a service that [RunsAll]. Replicas may differ in them.
+	Handlers []string
 	// Failures returns one message for each failing check.
 	Failures func() []string
 	// Report returns a JSON document to publish with each heartbeat, or nil. It may itself be nil.
@@ -157,17 +164,29 @@ func (r *Reporter) Run(ctx context.Context) error {
 	return nil
 }
 
+// storedName returns the name of the service, together with its handlers.
+func (r *Reporter) storedName() string {
+	if len(r.Handlers) == 0 {
+		return r.Service
+	}
+	return r.Service + handlersSeparator + Handlers(r.Handlers)
+}
+
+// serviceSQL is a stored name without the handlers that storedName adds.
+const serviceSQL = `split_part(service, '` + handlersSeparator + `', 1)`
+
 const heartbeatSQL = `WITH updated AS (
 	UPDATE ebb.services SET seen_at = clock_timestamp(), failures = $5, exit_error = $6, report = $7 WHERE id = $1 RETURNING id
 ), expired AS ( -- replicas that were scaled down without a clean shutdown
-	DELETE FROM ebb.services WHERE service = $2 AND seen_at < statement_timestamp() - interval '1 hour' AND NOT ` + connectedSQL + `
+	DELETE FROM ebb.services
+	WHERE ` + serviceSQL + ` = $8 AND seen_at < statement_timestamp() - interval '1 hour' AND NOT ` + connectedSQL + `
 )
 INSERT INTO ebb.services (id, service, host, pid, failures, exit_error, report)
 	SELECT $1, $2, $3, $4, $5, $6, $7 WHERE NOT EXISTS (SELECT FROM updated)`
 
 // replaceSQL removes one instance that died before this one started.
 const replaceSQL = `DELETE FROM ebb.services WHERE id = (
-	SELECT id FROM ebb.services WHERE service = $2 AND NOT ` + connectedSQL + `
+	SELECT id FROM ebb.services WHERE ` + serviceSQL + ` = $2 AND NOT ` + connectedSQL + `
 		AND seen_at NOT BETWEEN (SELECT min(started_at) FROM ebb.services WHERE id = $1) AND clock_timestamp()
 	ORDER BY seen_at DESC LIMIT 1 FOR UPDATE SKIP LOCKED)`
 
@@ -202,7 +221,7 @@ func (r *Reporter) publish(ctx context.Context, failures []string, exitError str
 		report = r.Report()
 	}
 	host, _ := os.Hostname()
-	_, err := r.exec(ctx, heartbeatSQL, r.id, r.Service, host, os.Getpid(), messages, sanitize(exitError), []byte(report))
+	_, err := r.exec(ctx, heartbeatSQL, r.id, r.storedName(), host, os.Getpid(), messages, sanitize(exitError), []byte(report), r.Service)
 	return err
 }
 
@@ -257,6 +276,17 @@ type Instance struct {
 	Report []byte
 	// Role is the database role of a connected process.
 	Role string
+	// Handlers lists the destinations whose Go handlers the process serves.
+	Handlers []string `db:"-"`
+}
+
+// splitStoredName is the inverse of Reporter.storedName.
+func splitStoredName(name string) (service string, handlers []string) {
+	service, list, found := strings.Cut(name, handlersSeparator)
+	if !found {
+		return name, HandlersOf(name)
+	}
+	return service, HandlersOf(list)
 }
 
 // Alive reports whether the process is running.
@@ -330,6 +360,9 @@ func Instances(ctx context.Context, db pgsession.Database) ([]Instance, error) {
 	instances, err := pgx.CollectRows(rows, pgx.RowToStructByPos[Instance])
 	if err != nil {
 		return nil, fmt.Errorf("read services: %w", err)
+	}
+	for i, in := range instances {
+		instances[i].Service, instances[i].Handlers = splitStoredName(in.Service)
 	}
 	return instances, nil
 }

@@ -28,6 +28,8 @@ type Service struct {
 	Config
 	// Name identifies the service in `ebb status`. It is empty if the service sends no heartbeats.
 	Name string
+	// Handlers is [heartbeat.Reporter.Handlers].
+	Handlers []string
 	// Ops is the listen address for health checks and metrics.
 	Ops string
 	// API is the listener for clients, if there is one. It answers 503 while the service awaits a
@@ -123,7 +125,9 @@ func (v Service) RunGroup(ctx context.Context, env process.Env, g *lifecycle.Gro
 		}
 		return all
 	}
-	reporter := &heartbeat.Reporter{Env: env, Service: v.Name, Failures: failures, Report: ops.Report, Changed: ops.Changed()}
+	reporter := &heartbeat.Reporter{
+		Env: env, Service: v.Name, Handlers: v.Handlers, Failures: failures, Report: ops.Report, Changed: ops.Changed(),
+	}
 	reporter.Ready = func() {
 		v.Logger.InfoContext(ctx, "ready")
 		if v.OnReady != nil {

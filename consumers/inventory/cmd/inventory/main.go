@@ -1,6 +1,6 @@
 // Command inventory serves the sample's Go handler, which calls the API at INVENTORY_URL.
 //
-// It connects to a local `ebb up`, unless EBB_DSN, EBB_BROKERS and EBB_REGISTRY_URL are set.
+// It connects to a local `ebb up`, unless EBB_DSN and EBB_BROKERS are set.
 package main
 
 import (
