@@ -35,7 +35,7 @@ func (id ID) Time() time.Time {
 	if id[6]>>4 != 7 {
 		return time.Time{}
 	}
-	return time.UnixMilli(int64(binary.BigEndian.Uint64(id[:8]) >> 16))
+	return time.UnixMilli(int64(binary.BigEndian.Uint64(id[:8]) >> 16)).UTC()
 }
 
 // ErrInvalidID is returned by ParseID if the input is not a 36-character UUID.

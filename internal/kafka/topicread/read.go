@@ -30,7 +30,7 @@ func All(ctx context.Context, client *kgo.Client, topics ...string) (out []*kgo.
 func Since(ctx context.Context, client *kgo.Client, at time.Time, each func(*kgo.Record) error, names ...string) error {
 	since, err := topics.OffsetsSince(ctx, kadm.NewClient(client), at, names...)
 	if err != nil {
-		return fmt.Errorf("list offsets since %s: %w", at.Format(time.RFC3339), err)
+		return fmt.Errorf("list offsets since %s: %w", at.UTC().Format(time.RFC3339), err)
 	}
 	from := func(topic string, partition int32, start, _ int64) int64 {
 		first, _ := since.Lookup(topic, partition)

@@ -36,7 +36,7 @@ func ParseTime(text string, now time.Time) (time.Time, error) {
 		return time.Time{}, nil
 	}
 	if ago, err := ParseDuration(strings.TrimSuffix(text, " ago")); err == nil && ago > 0 {
-		return now.Add(-ago), nil
+		return now.Add(-ago).UTC(), nil
 	}
 	if clock, err := time.Parse("15:04", text); err == nil {
 		y, m, d := now.UTC().Date()

@@ -11,6 +11,7 @@ import (
 
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgconn"
+	"github.com/jackc/pgx/v5/pgtype"
 	"github.com/jackc/pgx/v5/pgxpool"
 )
 
@@ -58,6 +59,10 @@ func Pool(dsn, app string, conns int32) (*pgxpool.Config, error) {
 	cfg.ConnConfig = session
 	cfg.MaxConns = conns
 	cfg.MaxConnIdleTime = idleTimeout
+	cfg.AfterConnect = func(_ context.Context, conn *pgx.Conn) error {
+		readTimesInUTC(conn)
+		return nil
+	}
 	reloadCredentials(cfg, dsn)
 	discardStale(cfg)
 	return cfg, nil
@@ -73,7 +78,16 @@ func Connect(ctx context.Context, dsn, app string) (*pgx.Conn, error) {
 	if err != nil {
 		return nil, fmt.Errorf("connect to PostgreSQL: %w", err)
 	}
+	readTimesInUTC(conn)
 	return conn, nil
+}
+
+// readTimesInUTC keeps pages and responses independent of the time zone of a program that imports Ebb.
+func readTimesInUTC(conn *pgx.Conn) {
+	types := conn.TypeMap()
+	instant := &pgtype.Type{Name: "timestamptz", OID: pgtype.TimestamptzOID, Codec: &pgtype.TimestamptzCodec{ScanLocation: time.UTC}}
+	types.RegisterType(instant)
+	types.RegisterType(&pgtype.Type{Name: "_timestamptz", OID: pgtype.TimestamptzArrayOID, Codec: &pgtype.ArrayCodec{ElementType: instant}})
 }
 
 // setTimeouts sets the timeouts that let the client and server detect a dead peer.
