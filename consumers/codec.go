@@ -12,12 +12,18 @@ import (
 )
 
 // codecError reports a failure to convert an input or output. err may quote the value, but the summary does not.
-func codecError(outcome saga.Outcome, operation string, err error) error {
-	summary := "failed to " + operation
-	if mismatch, ok := errors.AsType[*json.UnmarshalTypeError](err); ok {
-		summary += fmt.Sprintf(": the field %q must fit %s", mismatch.Field, mismatch.Type)
+func codecError(outcome saga.Outcome, summary string, err error) error {
+	return classified(outcome, 0, fmt.Errorf("%s: %w", summary, err), summary)
+}
+
+// decode decodes data, which is the input or output that name says. Its error names the field, and parks the step.
+func decode[T any](name string, data []byte, value *T) error {
+	decoder := json.NewDecoder(bytes.NewReader(data))
+	decoder.UseNumber()
+	if err := decoder.Decode(value); err != nil {
+		return codecError(saga.OutcomeParked, gocall.Misfit(name, data, reflect.TypeFor[T]()), err)
 	}
-	return classified(outcome, 0, fmt.Errorf("%s: %w", operation, err), summary)
+	return nil
 }
 
 var errEmptyOutput = &gocall.Error{
@@ -36,12 +42,6 @@ func isEmpty(v reflect.Value) bool {
 	}
 }
 
-func newDecoder(data []byte) *json.Decoder {
-	d := json.NewDecoder(bytes.NewReader(data))
-	d.UseNumber()
-	return d
-}
-
 // decodeCall decodes the input of c, after check has compared its fields with those of In.
 func decodeCall[In any](c gocall.Call, check func(name string, data []byte, t reflect.Type) error) (Call[In], error) {
 	call := Call[In]{
@@ -54,11 +54,8 @@ func decodeCall[In any](c gocall.Call, check func(name string, data []byte, t re
 	if err != nil {
 		return call, err
 	}
-	err = newDecoder(c.Input).Decode(&call.Input)
-	if err != nil {
-		return call, codecError(saga.OutcomeParked, "decode input", err)
-	}
-	return call, nil
+	err = decode("input", c.Input, &call.Input)
+	return call, err
 }
 
 // decodePendingCall decodes the arguments of Poll and Abort.
@@ -115,9 +112,9 @@ func decodeOutput[Out any](data []byte, mayBePayload bool) (output Out, err erro
 	if err != nil {
 		return output, err
 	}
-	err = newDecoder(data).Decode(&output)
+	err = decode("output", data, &output)
 	if err != nil {
-		return output, codecError(saga.OutcomeParked, "decode output", err)
+		return output, err
 	}
 	if v := reflect.ValueOf(output); v.Kind() == reflect.Pointer && v.IsNil() {
 		return output, parked("the output is a nil pointer")
@@ -147,7 +144,7 @@ func encodeOutput[Out any](output Out, result error) ([]byte, error) {
 		err = fmt.Errorf("%d bytes exceed the limit of %d", len(data), gocall.MaxValue)
 	}
 	if err != nil {
-		return nil, codecError(outcome, "encode output", err)
+		return nil, codecError(outcome, "failed to encode output", err)
 	}
 	return data, result
 }

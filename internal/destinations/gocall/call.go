@@ -73,17 +73,22 @@ type Call struct {
 
 func (c Call) isLate() bool { return !c.StartBy.IsZero() && time.Now().After(c.StartBy) }
 
-// describe returns the text to report for an error or a panic value. No other code may read their text, because
-// it can hold a credential.
-func (c Call) describe(v any) string {
-	if !c.Sensitive {
-		return reduceURLs(fmt.Sprint(v))
-	}
-	const withheld = " (message withheld by redact.body)"
-	err, _ := v.(error)
-	switch known, ok := errors.AsType[*Error](err); {
-	case !ok:
+const withheld = " (message withheld by redact.body)"
+
+// describeValue returns the text to report for a panic value. It leaves the value's methods to package fmt, which
+// recovers if they panic too.
+func (c Call) describeValue(v any) string {
+	if c.Sensitive {
 		return fmt.Sprintf("%T", v) + withheld
+	}
+	return reduceURLs(fmt.Sprint(v))
+}
+
+// describe is like describeValue, for an error. No other code may read the text of either, because it can hold a credential.
+func (c Call) describe(err error) string {
+	switch known, ok := errors.AsType[*Error](err); {
+	case !ok || !c.Sensitive:
+		return c.describeValue(err)
 	case known.Err == nil, known.Outcome == saga.OutcomePending:
 		return known.Summary
 	default:
@@ -269,7 +274,7 @@ func (c *Caller) invoke(ctx context.Context, f Func, call Call, release func()) 
 		r := failure(saga.OutcomeUnknown, saga.ReasonHandlerPanicked, "handler called runtime.Goexit")
 		defer func() {
 			if p := recover(); p != nil {
-				r.Reason = "panic: " + call.describe(p)
+				r.Reason = "panic: " + call.describeValue(p)
 				r.Fault = true
 				r.Stack = stackArguments.ReplaceAll(debug.Stack(), []byte("(...)"))
 			}
@@ -300,7 +305,7 @@ func classify(ctx context.Context, call Call, err error) Result {
 	case classified && known.Outcome == saga.OutcomePending: // like a success, it is a response however late
 		return outcome(saga.OutcomePending, call.describe(err))
 	case classified && known.Outcome == saga.OutcomeParked: // the handler was not invoked
-		return Park(call.describe(err))
+		return parkUndecodable(call, err)
 	case ctx.Err() != nil, errors.Is(err, context.DeadlineExceeded), errors.Is(err, context.Canceled):
 		// An interrupted call cannot know its outcome, however the handler has wrapped the error.
 		return failure(saga.OutcomeUnknown, saga.ReasonHandlerTimeout, "timed out or canceled: "+call.describe(err))
@@ -312,6 +317,15 @@ func classify(ctx context.Context, call Call, err error) Result {
 	r := handlerError(known.Outcome, call, err)
 	r.RetryAfter = known.RetryAfter
 	return r
+}
+
+// parkUndecodable returns the result of a call whose stored values do not fit the handler's types.
+func parkUndecodable(call Call, err error) Result {
+	reason := call.describe(err)
+	if call.InDoubt {
+		reason += "; the call stays in doubt until you deploy corrected code and retry it"
+	}
+	return Park(reason)
 }
 
 // OutcomeOf returns the outcome that the error of a handler's method reports.

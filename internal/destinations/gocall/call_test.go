@@ -47,3 +47,17 @@ func TestFind_QuotesALateErrorButDiscardsALateResult(t *testing.T) {
 		require.Equal(t, want, got.Reason)
 	}
 }
+
+func TestCaller_SurvivesErrorsWhoseMethodsPanic(t *testing.T) {
+	t.Parallel()
+	returns := func(context.Context, Call) ([]byte, error) { return nil, &explosive{} }
+	panics := func(context.Context, Call) ([]byte, error) { panic(&explosive{}) }
+	for _, do := range []Func{returns, panics} {
+		for _, sensitive := range []bool{false, true} {
+			caller := Caller{Handler: Handler{Do: do}, Locks: NoLocks{}}
+			got := caller.Do(t.Context(), Call{Timeout: time.Hour, Sensitive: sensitive})
+			require.Equal(t, saga.OutcomeUnknown, got.Outcome)
+			require.Equal(t, saga.ReasonHandlerPanicked, got.Code)
+		}
+	}
+}

@@ -67,6 +67,58 @@ func (h Handler) CheckPayload(record []byte) error {
 	return json.Unmarshal(cleared, reflect.New(h.Out).Interface())
 }
 
+// decodes reports whether data, which is JSON, fits t. It also fails if a method of t panics.
+func decodes(data []byte, t reflect.Type) (fits bool) {
+	defer func() { _ = recover() }()
+	return json.Unmarshal(data, reflect.New(t).Interface()) == nil
+}
+
+// Misfit describes the innermost value of data that t cannot decode, as in "input.cents does not fit the Go type int64".
+// Package json names no field if a type decodes itself, as time.Time does.
+func Misfit(name string, data []byte, t reflect.Type) string {
+	path := name
+	for n := jsondoc.Parse(data); n != nil; {
+		step, child, childType := misfitChild(n, indirect(t))
+		if child == nil {
+			break
+		}
+		path += step
+		n = child
+		t = childType
+	}
+	return fmt.Sprintf("%s does not fit the Go type %s", path, t)
+}
+
+// misfitChild returns the first member or item of n that does not fit its part of t, or a nil child if there is none.
+func misfitChild(n *jsondoc.Node, t reflect.Type) (step string, child *jsondoc.Node, childType reflect.Type) {
+	switch {
+	case isOpaque(t):
+	case t.Kind() == reflect.Struct && n.Kind == jsondoc.Object:
+		for name, value := range n.Members() {
+			f := fieldsOf(t).match(string(name))
+			if f != nil && !f.decodes(value) {
+				return "." + f.name, value, f.typ
+			}
+		}
+	case t.Kind() == reflect.Map && n.Kind == jsondoc.Object, isList(t) && n.Kind == jsondoc.Array:
+		for value := range n.Children() {
+			if !decodes(value.Raw, t.Elem()) {
+				return "[*]", value, t.Elem() // the key of a map may be sensitive
+			}
+		}
+	}
+	return "", nil, nil
+}
+
+// decodes reports whether a value fits the field.
+func (f field) decodes(value *jsondoc.Node) bool {
+	if !f.quoted {
+		return decodes(value.Raw, f.typ)
+	}
+	var unquoted string
+	return json.Unmarshal(value.Raw, &unquoted) == nil && decodes([]byte(unquoted), f.typ)
+}
+
 // comparison holds the differences between a JSON value and a Go type.
 type comparison struct {
 	missing      []string // paths of required fields, without the keys of maps, which may be sensitive

@@ -223,7 +223,7 @@ func (w *wiring) checkScalar(at slot, v config.Value) {
 	case at.quoted:
 		fits = kind == jsondoc.String
 	default:
-		fits = json.Unmarshal([]byte(example), reflect.New(at.typ).Interface()) == nil
+		fits = decodes([]byte(example), at.typ)
 	}
 	if !fits {
 		w.addMismatch(at, cmp.Or(v.Raw, kind.String()))

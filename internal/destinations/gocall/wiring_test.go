@@ -164,3 +164,31 @@ func TestWithoutMasked(t *testing.T) {
 	_, err = WithoutMasked([]byte(`{"owner":{"role":"***"}}`), accounts.Out)
 	require.ErrorContains(t, err, "output.owner.role was redacted")
 }
+
+// explosive is a type whose methods panic.
+type explosive struct{}
+
+func (*explosive) UnmarshalJSON([]byte) error { panic("decoding") }
+func (*explosive) Error() string              { panic("describing") }
+func (*explosive) Unwrap() error              { panic("unwrapping") }
+
+func TestCheckFile_SurvivesPanickingDecoder(t *testing.T) {
+	t.Parallel()
+	handler := Handler{In: reflect.TypeFor[struct{ Fuse explosive }](), Undo: doNothing}
+	require.ErrorContains(t, handler.CheckFile(parseFile(t, "a", "input: { fuse: 1 }")), "input.fuse is 1, which does not fit")
+}
+
+func TestMisfit(t *testing.T) {
+	t.Parallel()
+	for input, want := range map[string]string{
+		`[]`:                                 "input does not fit the Go type gocall.account",
+		`{"enabled": "yes"}`:                 "input.Enabled does not fit the Go type bool",
+		`{"quota": "7", "until": "soon"}`:    "input.until does not fit the Go type time.Time",
+		`{"quota": 7}`:                       "input.quota does not fit the Go type int64",
+		`{"seats": [{}, {"role": 1}]}`:       "input.seats[*].role does not fit the Go type string",
+		`{"teams": {"secret": {"role": 1}}}`: "input.teams[*].role does not fit the Go type string",
+		`{"note": "x", "owner": 1}`:          "input.owner does not fit the Go type *gocall.seat",
+	} {
+		assert.Equal(t, want, Misfit("input", []byte(input), accounts.In), input)
+	}
+}
