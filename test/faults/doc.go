@@ -23,7 +23,8 @@
 // transient fault may need a repair. If the recovery guide quotes a case, Ebb must have printed those lines.
 //
 // The tests named TestRunAll use the same installation and the same check, with replicas of
-// `ebb run all` in place of the services.
+// `ebb run all` in place of the services. In those named TestProgram, each replica is a program
+// that calls ebb.Run with a Go handler, and there is no registry.
 //
 // # Running
 //

@@ -29,6 +29,13 @@ func TestMain(m *testing.M) {
 		fmt.Println(serveEmails(url))
 		os.Exit(1)
 	}
+	if release := os.Getenv(releaseVariable); release != "" {
+		if err := runRelease(release); err != nil {
+			fmt.Println(err)
+			os.Exit(1)
+		}
+		return
+	}
 	harness.Main(m)
 }
 

@@ -104,32 +104,44 @@ func serveEmails(url string) error {
 
 type emailHandler struct{ url string }
 
-// email is the output of an emailHandler. It has the shape of successBody, which the operator pastes.
-type email struct {
+// receipt is the output of a Go handler. It has the shape of successBody, which the operator pastes.
+type receipt struct {
 	ID string `json:"id"`
 }
 
-func (h emailHandler) Do(ctx context.Context, c consumers.Call[apiRequest]) (email, error) {
+func (h emailHandler) Do(ctx context.Context, c consumers.Call[apiRequest]) (receipt, error) {
+	return receipt{ID: c.Input.Reference}, post(ctx, h.url, "", c)
+}
+
+// statusPanic is the response that makes a Go handler panic.
+const statusPanic = http.StatusTeapot
+
+// post sends the input of a handler's call to the API. Without a key, the API applies a repeat again.
+func post[In any](ctx context.Context, url, key string, c consumers.Call[In]) error {
 	body, err := json.Marshal(c.Input)
 	if err != nil {
-		return email{}, err
+		return err
 	}
-	request, err := http.NewRequestWithContext(ctx, http.MethodPost, h.url, bytes.NewReader(body))
+	request, err := http.NewRequestWithContext(ctx, http.MethodPost, url, bytes.NewReader(body))
 	if err != nil {
-		return email{}, err
+		return err
 	}
-	request.Header.Set("X-Aggregate-Id", c.Input.Reference)
+	request.Header.Set("X-Aggregate-Id", c.Event.AggregateID)
+	request.Header.Set("Idempotency-Key", key)
 	request.Close = true // the client would repeat a request that fails on a reused connection
 	response, err := http.DefaultClient.Do(request)
 	if err != nil {
-		return email{}, err
+		return err
 	}
 	defer response.Body.Close()
-	if response.StatusCode != http.StatusOK {
-		return email{}, fmt.Errorf("send email: status %d", response.StatusCode)
+	if response.StatusCode == statusPanic {
+		panic("unexpected teapot")
 	}
-	return email{ID: c.Input.Reference}, nil
+	if response.StatusCode != http.StatusOK {
+		return fmt.Errorf("status %d", response.StatusCode)
+	}
+	return nil
 }
 
 // Undo does nothing, because an email cannot be taken back.
-func (emailHandler) Undo(context.Context, consumers.Call[apiRequest], email) error { return nil }
+func (emailHandler) Undo(context.Context, consumers.Call[apiRequest], receipt) error { return nil }

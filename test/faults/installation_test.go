@@ -80,6 +80,8 @@ type installation struct {
 	services harness.Processes // restarted while the test waits, as under an orchestrator
 	// replicas is the number of `ebb run all` processes to start. If it is zero, each service has its own process.
 	replicas int
+	// release, if set, makes each replica the hotel's own program instead.
+	release string
 
 	// overlapping is set if another fault may have stopped what a fault waits for.
 	overlapping bool
@@ -190,6 +192,12 @@ func (in *installation) startRegistry() {
 // start sets Ebb up and starts its services.
 func (in *installation) start() {
 	in.install()
+	if in.release != "" {
+		for range in.replicas {
+			in.services = append(in.services, in.launchProgram(in.release))
+		}
+		return
+	}
 	commands := ebbServices()
 	if in.replicas > 0 {
 		commands = slices.Repeat([]string{replica}, in.replicas)

@@ -117,6 +117,12 @@ func testRecoveries(t *testing.T, replicas int) {
 	o.awaitFinding("failover.unreviewed", "")
 	o.waitFor("the operator could not review the failover", o.work)
 
+	o.restoreUnderReplicas()
+	require.Equal(t, started, pids(o.services), "a replica was restarted")
+}
+
+// restoreUnderReplicas restores a snapshot of Ebb's database while the replicas run, and repairs the damage.
+func (o *operator) restoreUnderReplicas() {
 	o.record("a snapshot is restored")
 	o.harm = repairable
 	o.destroyed = ownCommits
@@ -125,7 +131,6 @@ func testRecoveries(t *testing.T, replicas int) {
 	restore()
 	o.requireReplicasAwaitRecovery()
 	o.check(o)
-	require.Equal(t, started, pids(o.services), "a replica was restarted")
 }
 
 // requireReplicaRejectsCopy starts a replica on a copy of Ebb's database, with production's Kafka.

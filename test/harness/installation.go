@@ -173,6 +173,11 @@ func (i *Installation) StartCommand(args ...string) *Process {
 	return p
 }
 
+// NewProgram returns an unstarted process of a program other than ebb, with the installation's settings.
+func (i *Installation) NewProgram(name, program string) *Process {
+	return newProcess(i.t, name, program, nil, i.settings)
+}
+
 // newProcess returns an unstarted ebb process with the installation's settings.
 func (i *Installation) newProcess(name string, args []string) *Process {
 	return newProcess(i.t, name, cmp.Or(i.binary, Build(i.t)), slices.Concat(args, i.flags), i.settings)
