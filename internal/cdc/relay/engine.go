@@ -73,7 +73,7 @@ func newEventClient(cfg Config, batchBytes int32) (*kgo.Client, error) {
 	kafka := cfg.Kafka.Override(
 		kgo.RequiredAcks(kgo.AllISRAcks()),
 		kgo.MaxProduceRequestsInflightPerBroker(1),
-		kgo.ProducerLinger(batchWait),
+		kgo.ProducerLinger(linger),
 		kgo.RecordPartitioner(kgo.StickyKeyPartitioner(nil)), // murmur2 of the key, like the Java client
 		kgo.ProducerBatchMaxBytes(batchBytes),
 		kgo.MaxBufferedBytes(cfg.MaxBufferedBytes),

@@ -1,8 +1,8 @@
 package relay
 
 import (
-	"sync/atomic"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -10,22 +10,25 @@ import (
 	"github.com/ebbline/ebb/test/testkit"
 )
 
-func TestProducer_FlushesOnlyForUrgentRecords(t *testing.T) {
+func TestProducer_SendsAtOnceOnlyForUrgentRecords(t *testing.T) {
 	t.Parallel()
 	ctx := t.Context()
 	brokers := testkit.Kafka(t, map[string]int32{"steps": 1, "orders": 1})
-	client, err := kgo.NewClient(kgo.SeedBrokers(brokers...), kgo.ManualFlushing()) // as if it lingered forever
+	client, err := kgo.NewClient(kgo.SeedBrokers(brokers...), kgo.ProducerLinger(time.Minute))
 	require.NoError(t, err)
 	t.Cleanup(client.Close)
-	p := &producer{Client: client, stepTopic: "steps", urgent: make(chan struct{}, 1)}
+	// A flush does not reach a topic whose partitions the client has yet to load.
+	require.NoError(t, client.ProduceSync(ctx, &kgo.Record{Topic: "steps"}, &kgo.Record{Topic: "orders"}).FirstErr())
+	p := &producer{Client: client, stepTopic: "steps"}
+	acked := make(chan error, 2)
+	promise := func(_ *kgo.Record, err error) { acked <- err }
 
-	p.produce(ctx, "outbox", &kgo.Record{Topic: "steps"}, nil)
-	require.Empty(t, p.urgent)
+	p.produce(ctx, "outbox", &kgo.Record{Topic: "steps"}, promise)
+	require.False(t, p.hasUrgent)
 
-	go p.flushUrgent(ctx)
-	var sent atomic.Bool
-	testkit.Eventually(t, func() (bool, string) { // the first flushes may end before the client has connected
-		p.produce(ctx, "outbox", &kgo.Record{Topic: "orders"}, func(_ *kgo.Record, err error) { sent.Store(err == nil) })
-		return sent.Load(), "no urgent record was sent"
-	})
+	p.produce(ctx, "outbox", &kgo.Record{Topic: "orders"}, promise)
+	p.sendUrgent()
+	require.False(t, p.hasUrgent)
+	require.NoError(t, testkit.Receive(t, acked, "the first acknowledgment"))
+	require.NoError(t, testkit.Receive(t, acked, "the second acknowledgment"))
 }

@@ -7,9 +7,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
-	"golang.org/x/time/rate"
 
-	"github.com/ebbline/ebb/internal/process/sleep"
 	"github.com/ebbline/ebb/producer/outbox"
 	"github.com/ebbline/ebb/schemas"
 )
@@ -53,21 +51,19 @@ func recordID(record *kgo.Record) string {
 // batches, and every consumer group has to buffer at least one.
 const maxBatchBytes = 256 << 10
 
-// batchWait is the longest time that a record waits for others. Events that are published together are also fetched
-// and stored together, which saves far more CPU in the consumers and PostgreSQL than in the relay.
-const batchWait = 25 * time.Millisecond
+// linger is the longest time that a step event waits for a request to share. No order waits for those events.
+const linger = 25 * time.Millisecond
 
-// producer publishes events. It sends at once when idle, and in batches when busy; see [producer.flushUrgent].
+// producer publishes events. Batches form from the records that arrive while a request is in flight.
 type producer struct {
 	*kgo.Client
 	// large sends the records that do not fit in a batch, because a client has one size limit for both batches and records.
 	large *kgo.Client
 
-	// stepTopic is the topic of the step events. No order waits for those, so they are not urgent.
+	// stepTopic is the topic of the step events. All other records are urgent.
 	stepTopic string
-	// urgent has a value if an urgent record was produced since the last flush.
-	urgent       chan struct{}
-	stopFlushing context.CancelFunc
+	// hasUrgent is set if an urgent record was produced since the last call of sendUrgent.
+	hasUrgent bool
 }
 
 func newProducer(cfg Config) (*producer, error) {
@@ -80,50 +76,23 @@ func newProducer(cfg Config) (*producer, error) {
 		batched.Close()
 		return nil, err
 	}
-	ctx, cancel := context.WithCancel(context.Background())
-	p := &producer{
-		Client: batched, large: large,
-		stepTopic: cfg.Namespace.Topic(schemas.AggregateStep), urgent: make(chan struct{}, 1), stopFlushing: cancel,
-	}
-	go p.flushUrgent(ctx)
-	return p, nil
+	return &producer{Client: batched, large: large, stepTopic: cfg.Namespace.Topic(schemas.AggregateStep)}, nil
 }
 
-// flushBurst is how many flushes may follow each other without a wait, after a quiet period.
-const flushBurst = 4
-
-// flushUrgent sends the buffered records when there is an urgent one, until ctx is canceled. On average, it does so at most
-// once per batchWait.
-//
-// For example, at 20 urgent records per second, each is sent at once, even if two arrive 5 ms apart. At 200 per second,
-// five are sent together every 25 ms.
-func (p *producer) flushUrgent(ctx context.Context) {
-	flushes := rate.NewLimiter(rate.Every(batchWait), flushBurst)
-	for {
-		select {
-		case <-ctx.Done():
-			return
-		case <-p.urgent:
-		}
-		// A flush turns off lingering until all records are acknowledged, which under load is never. Canceling it fails no record.
-		brief, cancel := context.WithTimeout(ctx, time.Millisecond)
-		_ = p.Flush(brief)
-		cancel()
-		sleep.For(ctx, flushes.Reserve().Delay())
+// sendUrgent starts to send the buffered records if one of them is urgent. It does not wait for Kafka.
+func (p *producer) sendUrgent() {
+	if !p.hasUrgent {
+		return
 	}
-}
-
-// requestFlush tells flushUrgent that there is an urgent record.
-func (p *producer) requestFlush() {
-	select {
-	case p.urgent <- struct{}{}:
-	default:
-	}
+	p.hasUrgent = false
+	// A flush starts the request before it waits. Canceling it fails no record.
+	canceled, cancel := context.WithCancel(context.Background())
+	cancel()
+	_ = p.Flush(canceled)
 }
 
 // Close closes both clients.
 func (p *producer) Close() {
-	p.stopFlushing()
 	p.Client.Close()
 	p.large.Close()
 }
@@ -132,11 +101,8 @@ func (p *producer) Close() {
 // for Kafka, it sends a placeholder instead, so that only the row's aggregate waits.
 func (p *producer) produce(ctx context.Context, table string, record *kgo.Record, promise promiseFunc) {
 	if size(record)+batchOverhead*(1+len(record.Headers)) <= maxBatchBytes {
-		urgent := record.Topic != p.stepTopic
+		p.hasUrgent = p.hasUrgent || record.Topic != p.stepTopic
 		p.Produce(ctx, record, promise)
-		if urgent {
-			p.requestFlush()
-		}
 		return
 	}
 	err := p.produceAlone(ctx, record)

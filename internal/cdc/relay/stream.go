@@ -248,6 +248,7 @@ func (s *stream) change(ctx context.Context, data []byte) error {
 		if s.tx == nil {
 			return errors.New("received a commit outside a transaction")
 		}
+		e.events.sendUrgent()
 		e.tracker.commit(s.tx, m.TransactionEndLSN)
 		e.received = m.TransactionEndLSN
 		s.tx = nil
