@@ -197,7 +197,7 @@ func (r *backlogReader) relation(ctx context.Context, m *pglogrepl.RelationMessa
 	if err != nil {
 		return err
 	}
-	columns, err := relationColumns(r.query, r.types, m)
+	columns, err := relationColumns(r.router.baseType, m)
 	if err != nil {
 		return err
 	}

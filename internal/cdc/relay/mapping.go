@@ -3,6 +3,7 @@ package relay
 import (
 	"cmp"
 	"context"
+	"encoding/binary"
 	"errors"
 	"fmt"
 	"slices"
@@ -183,12 +184,39 @@ func formerName(name string, then, now []tableColumn) string {
 	return ""
 }
 
+// noteSourceRelation handles a Relation message in a source's stream. The server repeats those messages after each
+// VACUUM or ANALYZE, and all rows wait while one is handled.
+//
+// The plan for any table but the source's takes several connections, so it waits for a row of that table. A partition
+// usually has none, because its rows are published as those of its root.
+func (s *stream) noteSourceRelation(ctx context.Context, m *pglogrepl.RelationMessage) error {
+	if m.Namespace+"."+m.RelationName != s.engine.relay.cfg.Source.Outbox.Table {
+		s.unplanned[m.RelationID] = m
+		return nil
+	}
+	delete(s.unplanned, m.RelationID)
+	return s.sourceRelation(ctx, m)
+}
+
+// planRelationOf builds the plan for an inserted row, if noteSourceRelation has put that off.
+func (s *stream) planRelationOf(ctx context.Context, insert []byte) error {
+	if len(insert) < 4 {
+		return errShortInsert
+	}
+	m := s.unplanned[binary.BigEndian.Uint32(insert)]
+	if m == nil {
+		return nil
+	}
+	delete(s.unplanned, m.RelationID)
+	return s.sourceRelation(ctx, m)
+}
+
 // sourceRelation builds the plan for a relation in a source's stream. The message describes the
 // table as it was when the next row was written.
 func (s *stream) sourceRelation(ctx context.Context, m *pglogrepl.RelationMessage) error {
 	cfg := s.engine.relay.cfg
 	name := m.Namespace + "." + m.RelationName
-	columns, err := relationColumns(s.queryRow, s.types, m)
+	columns, err := relationColumns(s.baseType, m)
 	if err != nil {
 		return err
 	}
@@ -235,14 +263,14 @@ func (c Config) relationPlan(
 }
 
 // relationColumns returns the columns of a Relation message, with their wire types.
-func relationColumns(query rowQuery, types map[uint32]*pglogrepl.TypeMessage, m *pglogrepl.RelationMessage) ([]tableColumn, error) {
+func relationColumns(baseType func(oid uint32) (uint32, error), m *pglogrepl.RelationMessage) ([]tableColumn, error) {
 	columns := make([]tableColumn, len(m.Columns))
 	for i, c := range m.Columns {
 		columns[i] = tableColumn{Name: c.Name, OID: c.DataType, Modifier: c.TypeModifier}
 		if c.DataType < firstUserOID {
 			continue
 		}
-		base, err := readBaseType(query, types, c.DataType)
+		base, err := baseType(c.DataType)
 		if err != nil {
 			return nil, fmt.Errorf("read type of column %s: %w", c.Name, err)
 		}

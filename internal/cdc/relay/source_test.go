@@ -6,12 +6,14 @@ import (
 	"testing"
 	"time"
 
+	"github.com/jackc/pgx/v5"
 	"github.com/stretchr/testify/require"
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/ebbline/ebb/internal/cdc"
 	"github.com/ebbline/ebb/internal/cdc/relay"
 	"github.com/ebbline/ebb/internal/kafka/topicread"
+	"github.com/ebbline/ebb/internal/process/pgsession"
 	"github.com/ebbline/ebb/internal/sources"
 	"github.com/ebbline/ebb/test/testkit"
 )
@@ -109,6 +111,34 @@ func TestSource_StreamsAndRepublishesMappedColumns(t *testing.T) {
 }
 
 const sourceTable = "CREATE TYPE kind AS ENUM ('t'); CREATE TABLE outbox (id serial, aggregateid text, type kind, payload text)"
+
+// After each VACUUM or ANALYZE, the server describes the table and its partition again. Rows would wait for every
+// connection that the relay opens to interpret that.
+func TestSource_NeedsNoConnectionAfterMaintenance(t *testing.T) {
+	testkit.Slow(t)
+	t.Parallel()
+	const insert = "INSERT INTO outbox VALUES (DEFAULT, 'k', 't', 'p')"
+	b := setup(t, sourceTable+" PARTITION BY RANGE (id); CREATE TABLE part PARTITION OF outbox DEFAULT", map[string]int32{topic: 1})
+	b.cfg.Source = source(t, "public.outbox", "")
+	b.start(t)
+	b.exec(t, insert)
+	b.read(t, topic, 1)
+
+	session, err := b.pool.Acquire(t.Context())
+	require.NoError(t, err)
+	defer session.Release()
+	server := testkit.Pool(t, pgsession.WithDatabase(b.dsn, "postgres"))
+	database := pgx.Identifier{b.pool.Config().ConnConfig.Database}.Sanitize()
+	_, err = server.Exec(t.Context(), "ALTER DATABASE "+database+" ALLOW_CONNECTIONS false")
+	require.NoError(t, err)
+	for _, sql := range []string{"VACUUM ANALYZE outbox", insert} {
+		_, err := session.Exec(t.Context(), sql)
+		require.NoError(t, err)
+	}
+	require.Equal(t, []string{"k p id=1 eventType=t", "k p id=2 eventType=t"}, describe(b.read(t, topic, 2)))
+	_, err = server.Exec(t.Context(), "ALTER DATABASE "+database+" ALLOW_CONNECTIONS true")
+	require.NoError(t, err)
+}
 
 func TestSource_ResumesAfterSchemaChange(t *testing.T) {
 	testkit.Slow(t)

@@ -32,6 +32,10 @@ type stream struct {
 	promise promiseFunc  // callback for the records of tx
 	warned  map[uint32]bool
 	types   map[uint32]*pglogrepl.TypeMessage
+	// baseTypes caches the results of baseType.
+	baseTypes map[uint32]uint32
+	// unplanned holds the relations of a source's stream whose plans wait for a row. See noteSourceRelation.
+	unplanned map[uint32]*pglogrepl.RelationMessage
 
 	received atomic.Uint64 // messages received
 	reading  atomic.Bool   // blocked on the server rather than on Kafka
@@ -51,7 +55,10 @@ func (e *engine) stream(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	s := &stream{engine: e, conn: conn, warned: map[uint32]bool{}, types: map[uint32]*pglogrepl.TypeMessage{}}
+	s := &stream{
+		engine: e, conn: conn, warned: map[uint32]bool{}, types: map[uint32]*pglogrepl.TypeMessage{},
+		baseTypes: map[uint32]uint32{}, unplanned: map[uint32]*pglogrepl.RelationMessage{},
+	}
 	defer disconnect(conn)
 	if err := checkSlotFree(connectCtx, conn, e.relay.cfg.Slot); err != nil { // first, so that waiting costs Kafka nothing
 		return err
@@ -257,7 +264,7 @@ func (s *stream) change(ctx context.Context, data []byte) error {
 		s.types[m.DataType] = m
 	case *pglogrepl.RelationMessage:
 		if e.relay.cfg.Source != nil {
-			if err := s.sourceRelation(ctx, m); err != nil {
+			if err := s.noteSourceRelation(ctx, m); err != nil {
 				return err
 			}
 			// The server also sends this message when a table rejoins the publication. Its new rows
@@ -283,6 +290,9 @@ func (s *stream) change(ctx context.Context, data []byte) error {
 func (s *stream) insert(ctx context.Context, data []byte) error {
 	if s.tx == nil {
 		return errors.New("received a row outside a transaction")
+	}
+	if err := s.planRelationOf(ctx, data); err != nil {
+		return err
 	}
 	record, err := s.router.record(data)
 	if err != nil {

@@ -20,7 +20,17 @@ const baseTypeSQL = `WITH RECURSIVE base AS (
 // rowQuery runs a query in the table's database and scans its only row.
 type rowQuery func(sql string, args []any, into ...any) error
 
-func (s *stream) baseType(oid uint32) (uint32, error) { return readBaseType(s.queryRow, s.types, oid) }
+// baseType returns the wire type of a user-defined type. That never changes, and reading it takes a new connection.
+func (s *stream) baseType(oid uint32) (uint32, error) {
+	if base, known := s.baseTypes[oid]; known {
+		return base, nil
+	}
+	base, err := readBaseType(s.queryRow, s.types, oid)
+	if err == nil {
+		s.baseTypes[oid] = base
+	}
+	return base, err
+}
 
 func readBaseType(query rowQuery, types map[uint32]*pglogrepl.TypeMessage, oid uint32) (base uint32, err error) {
 	err = query(baseTypeSQL, []any{oid, uint32(pgtype.TextOID)}, &base)
