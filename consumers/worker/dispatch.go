@@ -179,6 +179,7 @@ func (c *caller) start(from claimSource, claimed []sagastore.Claimed, started ti
 	announceRedos := sync.OnceValue(func() bool { return c.announceRedos(c.calls, claimed, deadline) })
 	for _, m := range claimed {
 		m.Deadline = deadline
+		c.record.open.add(m)
 		c.attempts.Go(c.stopping, func() { c.attempt(c.calls, m, from, announceRedos) })
 	}
 }
@@ -329,6 +330,7 @@ func (c *caller) reportHealth(ctx context.Context, result *sagastore.AttemptResu
 // failed, the step resumes when its lease expires.
 func (c *caller) onStored(ctx context.Context, m sagastore.Claimed) func(error) {
 	return func(err error) {
+		c.record.open.remove(m)
 		c.unstored.Add(-1)
 		c.inFlight.wake()
 		if err != nil {

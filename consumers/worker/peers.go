@@ -36,6 +36,8 @@ type subscriptions interface {
 type peer struct {
 	// readers is 2 while a new version of the destination replaces the old one.
 	readers int
+	// polling is set unless the consumer rests or waits for capacity.
+	polling bool
 	// watching is set while the consumer waits for new records at the end of the topic.
 	watching bool
 	// neededAt is when a consumer last found an event for the destination. wake is then signaled.
@@ -77,10 +79,10 @@ const maxStored = 8192
 const wakeFor = 250 * time.Millisecond
 
 // restFor returns how long a consumer without events waits between polls, so that all of them together
-// poll about 40 times a second. Twice the result bounds the delay of an event that no peer finds, as
+// poll at most 40 times a second. Twice the result bounds the delay of an event that no peer finds, as
 // when the peers read other partitions. That must stay well below health.StallTimeout.
 func restFor(destinations int) time.Duration {
-	return min(time.Duration(destinations)*25*time.Millisecond, 5*time.Second)
+	return min(max(time.Duration(destinations)*25*time.Millisecond, 500*time.Millisecond), 5*time.Second)
 }
 
 func newPeerGroup(store subscriptions) *peerGroup {
@@ -104,12 +106,40 @@ func (g *peerGroup) leave(destination string) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	p := g.peers[destination]
+	p.polling = false
 	p.watching = false
 	p.readers--
 	if p.readers == 0 {
 		delete(g.peers, destination)
 	}
 	clear(g.stored)
+}
+
+func (g *peerGroup) setPolling(destination string, polling bool) {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	g.peers[destination].polling = polling
+}
+
+// fetching returns the destinations whose consumers are about to store the last event among records: those that subscribe to
+// it and are polling. It returns none if a peer has already stored that event. decoded[i] must describe records[i].
+func (g *peerGroup) fetching(topicIDs map[string][16]byte, records []*kgo.Record, decoded []sagastore.Record) (destinations []any) {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	last := len(records) - 1
+	if last < 0 || decoded[last].Event == nil {
+		return nil
+	}
+	r := records[last]
+	if g.stored[partition{topicIDs[r.Topic], r.Partition}].typeOf(r) != "" {
+		return nil
+	}
+	for destination, p := range g.peers {
+		if p.polling && g.store.MaySubscribe(destination, decoded[last].Event.Type) {
+			destinations = append(destinations, destination)
+		}
+	}
+	return destinations
 }
 
 func (g *peerGroup) setWatching(destination string, watching bool) {

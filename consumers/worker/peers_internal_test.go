@@ -126,3 +126,18 @@ func TestPeerGroup_OwnEventEndsRest(t *testing.T) {
 	g.peers["b"].neededAt = time.Now().Add(time.Hour) // recent, however slowly the test runs
 	require.Nil(t, g.stopWatching("b"), "the event may not have been fetched yet")
 }
+
+func TestPeerGroup_ExpectsOnlyPollingSubscribersOfANewEvent(t *testing.T) {
+	t.Parallel()
+	g := twoPeers()
+	records := []*kgo.Record{{Topic: "t"}}
+	decoded := []sagastore.Record{{Event: &sagastore.Event{Type: "b"}}}
+	g.setPolling("a", true)
+	require.Empty(t, g.fetching(peerTopicIDs, records, decoded), "b is resting or overloaded")
+
+	g.setPolling("b", true)
+	require.Equal(t, []any{"b"}, g.fetching(peerTopicIDs, records, decoded))
+
+	g.noteStored(peerTopicIDs, records, decoded)
+	require.Empty(t, g.fetching(peerTopicIDs, records, decoded), "the others may be ahead")
+}

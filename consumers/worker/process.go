@@ -67,7 +67,7 @@ func NewProcess(cfg ProcessConfig) *Process {
 	cfg.MaxCatchUp = cmp.Or(cfg.MaxCatchUp, 2*time.Minute)
 	callers := &callerSet{added: make(chan struct{}, 1)}
 	p := &Process{cfg: cfg, callers: callers, shared: map[string]*shared{}, peers: map[string]*peerGroup{}}
-	p.record = newRecorder(cfg, callers, &p.calling)
+	p.record = newRecorder(cfg, callers)
 	p.records, p.claims = splitBudget(cmp.Or(cfg.MemoryBudget, DefaultMemoryBudget))
 	return p
 }

@@ -74,6 +74,8 @@ type intakeStats struct {
 // ready blocks until the consumer should poll.
 func (c *Consumer) ready(ctx context.Context, caughtUp bool) error {
 	name := c.calls.dest.Name
+	c.peers.setPolling(name, false)
+	defer c.peers.setPolling(name, true)
 	if caughtUp {
 		c.peers.rest(ctx, name, restFor(c.calls.cfg.Store.Registry.DestinationCount()))
 	}
@@ -144,7 +146,7 @@ func (c *Consumer) storeRecords(
 	}
 	c.calls.size.observeEvents(list)
 	poll.Records = append(poll.Records, list...)
-	got, err := c.ingest(ctx, poll)
+	got, err := c.ingest(ctx, poll, c.peers.fetching(poll.Reader.TopicIDs, records, list))
 	if err != nil {
 		return err
 	}
@@ -182,16 +184,16 @@ func (c *Consumer) recordIntake(ctx context.Context, got sagastore.IngestResult,
 	}
 }
 
-// ingest stores the records and starts any steps that are immediately due.
-func (c *Consumer) ingest(ctx context.Context, poll sagastore.Poll) (sagastore.IngestResult, error) {
+// ingest stores the records and starts any steps that are immediately due. See poll.expected.
+func (c *Consumer) ingest(ctx context.Context, poll sagastore.Poll, expected []any) (sagastore.IngestResult, error) {
 	if c.cfg.ReadOnly {
-		return c.calls.record.submitPoll(ctx, poll)
+		return c.calls.record.submitPoll(ctx, poll, expected)
 	}
 	slots, _ := c.calls.reserve(fromQueue, c.calls.cfg.Batch)
 	defer func() { c.calls.unreserve(fromQueue, slots) }()
 	started := time.Now()
 	poll.Claim = c.calls.claimRequest(slots)
-	got, err := c.calls.record.submitPoll(ctx, poll)
+	got, err := c.calls.record.submitPoll(ctx, poll, expected)
 	if err == nil {
 		c.calls.start(fromQueue, got.Claimed, started)
 		slots -= len(got.Claimed)

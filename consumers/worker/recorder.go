@@ -4,7 +4,6 @@ import (
 	"context"
 	"log/slog"
 	"sync"
-	"sync/atomic"
 	"time"
 
 	"github.com/ebbline/ebb/internal/process/loop"
@@ -24,52 +23,46 @@ type recorder struct {
 	failure loop.Failure
 	// callers may claim the steps that stored results unblock.
 	callers *callerSet
-	// lastPoll is the time of each consumer's last poll with events. Only the polls writer uses it.
-	lastPoll map[string]time.Time
+	open    openAttempts
 }
 
 // poll is one consumer's batch of records and the outcome of ingesting it.
 type poll struct {
 	sagastore.Poll
-	got sagastore.IngestResult
+	// expected lists the destinations whose consumers are about to submit the same records.
+	expected []any
+	got      sagastore.IngestResult
 }
 
 // maxPolls is the maximum number of polls per transaction.
 const maxPolls = 16
 
-// A result waits up to linger for those of the calls in progress, because a transaction costs more
-// than its rows do. A poll waits up to pollWait for the other recently active consumers, because they
-// fetch the same records.
+// A batch consists of what has arrived during the previous transaction. It waits only for members that would lock the same
+// aggregate, because a second transaction would have to wait for that lock anyway.
 const (
-	linger   = 5 * time.Millisecond
+	// resultWait is how long a result waits for those of the saga's other calls in flight.
+	resultWait = 2 * time.Millisecond
+	// pollWait is how long a poll waits for the other consumers that are fetching the same records.
 	pollWait = 5 * time.Millisecond
 )
 
-func newRecorder(cfg ProcessConfig, callers *callerSet, calling *atomic.Int64) *recorder {
-	r := &recorder{store: cfg.Store, log: cfg.Logger, db: newDBConnectivity(), callers: callers, lastPoll: map[string]time.Time{}}
+func newRecorder(cfg ProcessConfig, callers *callerSet) *recorder {
+	r := &recorder{store: cfg.Store, log: cfg.Logger, db: newDBConnectivity(), callers: callers}
 	r.results = sagastore.NewBatchWriter(sagastore.BatchConfig[sagastore.AttemptResult]{
-		Max: cfg.Batch, Linger: linger, Pause: 100 * time.Millisecond,
-		Complete:  func(map[any]bool) bool { return calling.Load() == 0 },
+		Max: cfg.Batch, MaxWait: resultWait, Pause: 100 * time.Millisecond,
+		Expected:  func(m sagastore.AttemptResult) []any { return r.open.stepsOf(m.Saga) },
 		Key:       func(m sagastore.AttemptResult) any { return stepOf(m.Claimed) },
 		Run:       r.recordResults,
 		RunFailed: r.recordMinimal,
 		Retryable: sagastore.IsTransient,
 	})
 	r.polls = sagastore.NewBatchWriter(sagastore.BatchConfig[*poll]{
-		Max: maxPolls, Linger: pollWait, Complete: r.allReadersPresent,
-		Key: func(p *poll) any { return p.Reader.Name },
-		Run: r.ingest,
+		Max: maxPolls, MaxWait: pollWait,
+		Expected: func(p *poll) []any { return p.expected },
+		Key:      func(p *poll) any { return p.Reader.Destination },
+		Run:      r.ingest,
 	})
 	return r
-}
-
-// stepOf returns a step's batch key. A transaction may contain at most one result per step.
-func stepOf(m sagastore.Claimed) any {
-	return struct {
-		saga saga.ID
-		dir  saga.Direction
-		dest string
-	}{m.Saga, m.Dir, m.Dest}
 }
 
 // recordResults stores attempt results and starts the steps that they unblock.
@@ -87,17 +80,6 @@ func (r *recorder) recordResults(ctx context.Context, results []sagastore.Attemp
 	return got.Errs, err
 }
 
-// allReadersPresent reports whether a batch includes every consumer that is expected to submit the
-// same records.
-func (r *recorder) allReadersPresent(readers map[any]bool) bool {
-	for name, at := range r.lastPoll {
-		if !readers[name] && time.Since(at) < time.Second {
-			return false
-		}
-	}
-	return true
-}
-
 // ingest stores polls. On failure, each consumer retries its own.
 func (r *recorder) ingest(ctx context.Context, polls []*poll) ([]error, error) {
 	in := make([]sagastore.Poll, len(polls))
@@ -108,16 +90,13 @@ func (r *recorder) ingest(ctx context.Context, polls []*poll) ([]error, error) {
 	r.db.observe(err)
 	for i := range got {
 		polls[i].got = got[i]
-		if got[i].Events > 0 {
-			r.lastPoll[polls[i].Reader.Name] = time.Now()
-		}
 	}
 	return make([]error, len(polls)), err
 }
 
 // submitPoll submits a poll and waits until it is durable.
-func (r *recorder) submitPoll(ctx context.Context, in sagastore.Poll) (sagastore.IngestResult, error) {
-	p := &poll{Poll: in}
+func (r *recorder) submitPoll(ctx context.Context, in sagastore.Poll, expected []any) (sagastore.IngestResult, error) {
+	p := &poll{Poll: in, expected: expected}
 	done := make(chan error, 1)
 	if err := r.polls.Submit(ctx, p, func(err error) { done <- err }); err != nil {
 		return sagastore.IngestResult{}, err

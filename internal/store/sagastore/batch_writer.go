@@ -12,11 +12,10 @@ import (
 type BatchConfig[T any] struct {
 	// Max is the maximum batch size, at least 1.
 	Max int
-	// Linger is how long the first member of a batch waits for more members. Zero disables waiting.
-	Linger time.Duration
-	// Complete reports whether a batch with these keys can be stored without waiting for more
-	// members. If nil, more members are always expected.
-	Complete func(keys map[any]bool) bool
+	// Expected returns the keys of the members that belong with the first of a batch, including its own. The batch waits up
+	// to MaxWait for them, but not once it has any other member. If Expected is nil, no batch waits.
+	Expected func(first T) []any
+	MaxWait  time.Duration
 	// Key identifies what a member modifies. A batch has at most one member per key.
 	Key func(T) any
 	// Run stores a batch in one transaction. It returns either per-member errors or an error for
@@ -112,8 +111,11 @@ func (g *BatchWriter[T]) collect(ctx context.Context, left []batchItem[T]) (batc
 			return nil, rest, false
 		}
 	}
-	linger := time.NewTimer(g.cfg.Linger)
-	defer linger.Stop()
+	var expected []any
+	if g.cfg.Expected != nil {
+		expected = g.cfg.Expected(batch[0].value)
+	}
+	var late <-chan time.Time
 	for len(batch) < g.cfg.Max && len(rest) < g.cfg.Max {
 		select {
 		case m := <-g.in:
@@ -121,19 +123,33 @@ func (g *BatchWriter[T]) collect(ctx context.Context, left []batchItem[T]) (batc
 			continue
 		default:
 		}
-		if g.cfg.Linger == 0 || g.cfg.Complete != nil && g.cfg.Complete(seen) {
+		if !isProperSubset(seen, expected) {
 			return batch, rest, ctx.Err() == nil
+		}
+		if late == nil {
+			late = time.After(g.cfg.MaxWait)
 		}
 		select {
 		case m := <-g.in:
 			take(m)
-		case <-linger.C:
+		case <-late:
 			return batch, rest, ctx.Err() == nil
 		case <-ctx.Done():
 			return batch, rest, false
 		}
 	}
 	return batch, rest, ctx.Err() == nil
+}
+
+// isProperSubset reports whether keys holds some of the expected keys, but neither all of them nor any other.
+func isProperSubset(keys map[any]bool, expected []any) bool {
+	present := 0
+	for _, key := range expected {
+		if keys[key] {
+			present++
+		}
+	}
+	return present == len(keys) && present < len(expected)
 }
 
 // store writes a batch. It retries on retryable errors and bisects the batch on any other error.
