@@ -25,7 +25,7 @@ import (
 // environment variable named in its comment.
 //
 // Kafka and registry credentials (EBB_KAFKA_*, EBB_REGISTRY_*), encryption keys
-// (EBB_ENCRYPTION_KEY*), EBB_HOSTS and EBB_SCHEMA_FILE are read from the environment, as they are
+// (EBB_ENCRYPTION_KEY*) and EBB_HOSTS are read from the environment, as they are
 // by `ebb run consumer`.
 type Config struct {
 	// DSN is the connection string of Ebb's PostgreSQL database (EBB_DSN).
@@ -140,7 +140,7 @@ func (c Config) service() (svc service.Service, err error) {
 		Config: service.Config{
 			DSN: cmp.Or(c.DSN, os.Getenv("EBB_DSN")), DSNSource: "Config.DSN or EBB_DSN",
 			Brokers: listOrEnv(c.Brokers, "EBB_BROKERS"), Registry: listOrEnv(c.RegistryURLs, "EBB_REGISTRY_URL"),
-			SchemaFile: os.Getenv("EBB_SCHEMA_FILE"), AWSCredentials: c.AWSCredentials, Logger: cmp.Or(c.Logger, slog.Default()),
+			AWSCredentials: c.AWSCredentials, Logger: cmp.Or(c.Logger, slog.Default()),
 		},
 		Ops: cmp.Or(c.OpsAddr, os.Getenv("EBB_OPS"), "127.0.0.1:0"), Hosts: listOrEnv(nil, "EBB_HOSTS"), Grace: c.Grace,
 	}
@@ -173,7 +173,6 @@ func checkSettings(svc service.Service, dataDir string) error {
 		checkSetting("Config.RegistryURLs or EBB_REGISTRY_URL", address.CheckBaseURL, svc.Registry...),
 		checkSetting("Config.OpsAddr or EBB_OPS", address.CheckListener, svc.Ops),
 		checkSetting("Config.DataDir or EBB_DATA", address.CheckNoCredentials, dataDir),
-		checkSetting("EBB_SCHEMA_FILE", address.CheckNoCredentials, svc.SchemaFile),
 		checkSetting("EBB_HOSTS", address.CheckNoCredentials, svc.Hosts...),
 		address.CheckProxies(os.Getenv),
 	)

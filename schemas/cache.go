@@ -2,147 +2,126 @@ package schemas
 
 import (
 	"context"
-	"crypto/sha256"
-	"encoding/hex"
-	"encoding/json"
 	"errors"
-	"io/fs"
+	"fmt"
 	"log/slog"
-	"maps"
-	"os"
-	"path/filepath"
-	"slices"
-	"strings"
-	"sync"
+	"time"
 
-	"github.com/ebbline/ebb/internal/parse/userfile"
-	"github.com/ebbline/ebb/internal/process/names"
+	"github.com/jackc/pgx/v5"
+	"github.com/jackc/pgx/v5/pgxpool"
 )
 
-// maxCacheBytes leaves room for thousands of schemas.
-const maxCacheBytes = 64 << 20
-
-// fileCache is an on-disk cache of registry responses that allows startup without the registry.
-// Entries do not expire, because IDs are immutable within a registry. They are meaningless in any
-// other registry, so the file records the registry's URL.
-type fileCache struct {
-	path string
-	ns   names.Namespace
-	log  *slog.Logger
-
-	mu   sync.Mutex
-	data cacheData
+// Cache is a table that keeps the registry's answers, so that a client can start while the registry is down. A client
+// always asks the registry first. The zero Cache keeps nothing.
+//
+// The table belongs to whichever registry has answered last, at any URL. It has these columns:
+//
+//	id           int PRIMARY KEY
+//	definition   text NOT NULL    -- the schema
+//	dependencies text[]           -- the schemas that it refers to
+//	exact        boolean NOT NULL -- the definition is the text of a contract, not the registry's rendering of it
+type Cache struct {
+	Pool *pgxpool.Pool
+	// Table is the qualified name of the table. It is not escaped.
+	Table string
 }
 
-type cacheData struct {
-	Registry string              `json:"registry"`
-	Subjects map[string]cachedID `json:"subjects"`
-	Schemas  map[int]*Source     `json:"schemas"`
+const (
+	// cacheTimeout limits each statement on the cache.
+	cacheTimeout = 5 * time.Second
+	// registryPatience is how long a client waits for the registry if the cache has the answer.
+	registryPatience = 5 * time.Second
+)
+
+// tableCache reads and writes a [Cache]. It only logs its errors, because the registry is enough to work.
+type tableCache struct {
+	Cache
+	log *slog.Logger
 }
 
-// cachedID is the ID of an Ebb schema under its subject.
-type cachedID struct {
-	ID   int    `json:"id"`
-	Hash string `json:"sha256"` // hash of the schema text, which may differ between releases
-}
-
-// openFileCache loads the cache file. A file that is missing, corrupt or for another registry is
-// treated as empty and replaced after the first response.
-func openFileCache(ctx context.Context, path string, urls []string, ns names.Namespace, log *slog.Logger) *fileCache {
-	registry := strings.Join(slices.Sorted(slices.Values(urls)), ",")
-	k := &fileCache{path: path, ns: ns, log: log, data: cacheData{registry, map[string]cachedID{}, map[int]*Source{}}}
-	if path == "" {
-		return k
+// run calls f with a deadline, and reports whether it has succeeded.
+func (k tableCache) run(ctx context.Context, f func(context.Context) error) bool {
+	if k.Pool == nil {
+		return false
 	}
-	text, err := userfile.Read(path, maxCacheBytes)
-	var data cacheData
-	if err == nil {
-		err = json.Unmarshal(text, &data)
+	limited, cancel := context.WithTimeout(ctx, cacheTimeout)
+	defer cancel()
+	err := f(limited)
+	if err != nil && ctx.Err() == nil && !errors.Is(err, pgx.ErrNoRows) {
+		k.log.WarnContext(ctx, "schemas: failed to use the stored schemas", "table", k.Table, "error", err)
 	}
-	switch {
-	case errors.Is(err, fs.ErrNotExist):
-	case err != nil:
-		log.WarnContext(ctx, "schemas: replacing unreadable schema cache file", "path", path, "error", err)
-	case data.Registry == registry:
-		maps.Copy(k.data.Subjects, data.Subjects)
-		maps.Copy(k.data.Schemas, data.Schemas)
-	}
-	return k
+	return err == nil
 }
 
-func (k *fileCache) id(m *message) (int, bool) {
-	k.mu.Lock()
-	defer k.mu.Unlock()
-	got, ok := k.data.Subjects[m.Subject(k.ns)]
-	return got.ID, ok && got.ID > 0 && got.Hash == hashOf(m.Schema)
-}
-
-func (k *fileCache) source(id int) (Source, bool) {
-	k.mu.Lock()
-	defer k.mu.Unlock()
-	got := k.data.Schemas[id]
-	if got == nil {
-		return Source{}, false
+// ids returns the IDs of all event types of a contract, or nil if any is missing.
+func (k tableCache) ids(ctx context.Context, events *Contract) map[*message]int {
+	byText := map[string]int{}
+	read := k.run(ctx, func(ctx context.Context) error {
+		var id int
+		var text string
+		rows, _ := k.Pool.Query(ctx, "SELECT id, definition FROM "+k.Table+" WHERE exact") // ForEachRow returns the error
+		_, err := pgx.ForEachRow(rows, []any{&id, &text}, func() error {
+			byText[text] = id
+			return nil
+		})
+		return err
+	})
+	if !read {
+		return nil
 	}
-	return *got, true
-}
-
-func (k *fileCache) storeID(ctx context.Context, m *message, id int) {
-	now := cachedID{id, hashOf(m.Schema)}
-	k.update(ctx, func(d *cacheData) bool {
-		if d.Subjects[m.Subject(k.ns)] == now {
-			return false
+	ids := map[*message]int{}
+	for _, m := range events.messages {
+		id, ok := byText[m.Schema]
+		if !ok {
+			return nil
 		}
-		d.Subjects[m.Subject(k.ns)] = now
-		return true
+		ids[m] = id
+	}
+	return ids
+}
+
+// saveIDsSQL also deletes all other rows if an ID has changed, because the registry has then been rebuilt.
+const saveIDsSQL = `WITH given AS (
+	SELECT * FROM unnest($1::int[], $2::text[]) AS given (id, definition)
+), outdated AS (
+	DELETE FROM %[1]s WHERE id <> ALL ($1)
+		AND EXISTS (SELECT FROM %[1]s AS stored JOIN given USING (definition) WHERE stored.exact AND stored.id <> given.id)
+)
+INSERT INTO %[1]s AS stored (id, definition, exact) SELECT id, definition, true FROM given ORDER BY id
+ON CONFLICT (id) DO UPDATE SET definition = excluded.definition, dependencies = NULL, exact = true
+WHERE NOT stored.exact OR stored.definition <> excluded.definition`
+
+// saveIDs stores the IDs of a contract's event types.
+func (k tableCache) saveIDs(ctx context.Context, ids map[*message]int) {
+	var numbers []int
+	var texts []string
+	for m, id := range ids {
+		numbers = append(numbers, id)
+		texts = append(texts, m.Schema)
+	}
+	k.run(ctx, func(ctx context.Context) error {
+		_, err := k.Pool.Exec(ctx, fmt.Sprintf(saveIDsSQL, k.Table), numbers, texts)
+		return err
 	})
 }
 
-func (k *fileCache) storeSource(ctx context.Context, id int, s Source) {
-	k.update(ctx, func(d *cacheData) bool {
-		d.Schemas[id] = &s
-		return true
+// source returns the schema with the given ID.
+func (k tableCache) source(ctx context.Context, id int) (s Source, found bool) {
+	found = k.run(ctx, func(ctx context.Context) error {
+		return k.Pool.QueryRow(ctx, "SELECT definition, dependencies FROM "+k.Table+" WHERE id = $1", id).Scan(&s.Text, &s.References)
 	})
+	return s, found
 }
 
-// update calls add and saves the file if it reports a change. Write errors are only logged, because
-// they affect only a later startup without the registry.
-func (k *fileCache) update(ctx context.Context, add func(*cacheData) bool) {
-	if k.path == "" {
-		return
-	}
-	k.mu.Lock()
-	defer k.mu.Unlock()
-	if !add(&k.data) {
-		return
-	}
-	if err := k.write(); err != nil {
-		k.log.WarnContext(ctx, "schemas: failed to write schema cache file", "path", k.path, "error", err)
-	}
-}
+// saveSourceSQL keeps a contract's text, by which [tableCache.ids] finds it.
+const saveSourceSQL = `INSERT INTO %s AS stored (id, definition, dependencies, exact) VALUES ($1, $2, $3, false)
+ON CONFLICT (id) DO UPDATE SET definition = $2, dependencies = $3
+WHERE NOT stored.exact AND (stored.definition, stored.dependencies) IS DISTINCT FROM ($2, $3)`
 
-// write atomically replaces the file. Each process uses its own temporary name.
-func (k *fileCache) write() error {
-	text, err := json.Marshal(k.data)
-	if err != nil {
+// saveSource stores a schema that was fetched by its ID.
+func (k tableCache) saveSource(ctx context.Context, id int, s Source) {
+	k.run(ctx, func(ctx context.Context) error {
+		_, err := k.Pool.Exec(ctx, fmt.Sprintf(saveSourceSQL, k.Table), id, s.Text, s.References)
 		return err
-	}
-	if err := os.MkdirAll(filepath.Dir(k.path), 0o755); err != nil {
-		return err
-	}
-	tmp, err := os.CreateTemp(filepath.Dir(k.path), filepath.Base(k.path)+".*")
-	if err != nil {
-		return err
-	}
-	defer os.Remove(tmp.Name())
-	_, err = tmp.Write(text)
-	if err := errors.Join(err, tmp.Close()); err != nil {
-		return err
-	}
-	return os.Rename(tmp.Name(), k.path)
-}
-
-func hashOf(schema string) string {
-	sum := sha256.Sum256([]byte(schema))
-	return hex.EncodeToString(sum[:])
+	})
 }

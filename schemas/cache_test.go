@@ -2,97 +2,164 @@ package schemas_test
 
 import (
 	"net/http"
-	"os"
-	"path/filepath"
 	"testing"
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/ebbline/ebb/internal/store/sagastore"
 	"github.com/ebbline/ebb/schemas"
+	"github.com/ebbline/ebb/test/testkit"
 )
 
-// newCachingCodec returns a client that caches schemas in the file at path.
-func newCachingCodec(t *testing.T, url, path string) *schemas.Client {
+func newCache(t *testing.T) schemas.Cache {
 	t.Helper()
-	c, err := schemas.NewClient(schemas.ClientConfig{Events: schemas.AllEvents(), URLs: []string{url}, CacheFile: path, NegativeCacheTTL: -1})
+	return sagastore.SchemaCache(testkit.Pool(t, testkit.DB(t, sagastore.Migrate)))
+}
+
+// newCachingClient returns the client of a process that has just started.
+func newCachingClient(t *testing.T, registry *testRegistry, cache schemas.Cache) *schemas.Client {
+	t.Helper()
+	c, err := schemas.NewClient(schemas.ClientConfig{Events: schemas.AllEvents(), URLs: []string{registry.url}, Cache: cache})
 	require.NoError(t, err)
 	t.Cleanup(c.Close)
 	return c
 }
 
-// A client that starts without the registry uses the responses cached by an earlier run.
-func TestCacheFile_SurvivesRestart(t *testing.T) {
-	t.Parallel()
-	registry := newRegistry(t)
-	registry.seed(t, 700, listSchema)
-	path := filepath.Join(t.TempDir(), "new", "known.json")
-	first := newCachingCodec(t, registry.url, path)
-	_, err := first.Register(t.Context())
-	require.NoError(t, err)
-	codec := schemas.NewCodec(first)
-	payload, err := codec.Encode(t.Context(), orderCreated(t))
-	require.NoError(t, err)
-	_, err = codec.Decode(t.Context(), wire(700, []byte{0, 0}))
-	require.NoError(t, err)
-
-	registry.failWith(func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(http.StatusUnauthorized) })
-	second := newCachingCodec(t, registry.url, path)
-	require.NoError(t, second.Warm(t.Context()))
-	codec = schemas.NewCodec(second)
-	again, err := codec.Encode(t.Context(), orderCreated(t))
-	require.NoError(t, err)
-	require.Equal(t, payload, again, "with the same ID")
-	_, err = codec.DecodeMessage(t.Context(), payload)
-	require.NoError(t, err)
-	got, err := codec.Decode(t.Context(), wire(700, []byte{0, 0}))
-	require.NoError(t, err)
-	require.JSONEq(t, `{"xs":[],"m":{}}`, string(got.JSON))
-
-	var unavailable *schemas.UnavailableError
-	_, err = codec.Decode(t.Context(), wire(699, []byte{0}))
-	require.ErrorAs(t, err, &unavailable, "an unrequested schema is not cached")
-
-	t.Run("different registry", func(t *testing.T) {
-		other := newRegistry(t)
-		other.failWith(func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(http.StatusServiceUnavailable) })
-		require.ErrorAs(t, newCachingCodec(t, other.url, path).Warm(t.Context()), &unavailable)
-	})
-	t.Run("different schema", func(t *testing.T) {
-		text, err := os.ReadFile(path)
-		require.NoError(t, err)
-		changed := filepath.Join(t.TempDir(), "known.json")
-		require.NoError(t, os.WriteFile(changed, replaceHashes(text), 0o600))
-		require.ErrorAs(t, newCachingCodec(t, registry.url, changed).Warm(t.Context()), &unavailable)
-	})
-	t.Run("broken", func(t *testing.T) {
-		broken := filepath.Join(t.TempDir(), "known.json")
-		require.NoError(t, os.WriteFile(broken, []byte(`{"registry":`), 0o600))
-		require.ErrorAs(t, newCachingCodec(t, registry.url, broken).Warm(t.Context()), &unavailable)
-		registry.restore()
-		require.NoError(t, newCachingCodec(t, registry.url, broken).Warm(t.Context()))
-		text, err := os.ReadFile(broken)
-		require.NoError(t, err)
-		require.Contains(t, string(text), "ebb.OrderCreated", "the file is replaced")
-	})
-	t.Run("the registry takes precedence over the file", func(t *testing.T) {
-		require.NoError(t, os.WriteFile(path,
-			[]byte(`{"registry":"`+registry.url+`","subjects":{},"schemas":{"999":{"schema":"\"int\""}}}`), 0o600))
-		_, err := schemas.NewCodec(newCachingCodec(t, registry.url, path)).Decode(t.Context(), wire(999, []byte{0}))
-		var unknown *schemas.UnknownSchemaError
-		require.ErrorAs(t, err, &unknown)
-	})
-	t.Run("unwritable file", func(t *testing.T) {
-		require.NoError(t, newCachingCodec(t, registry.url, filepath.Join(path, "parent is a file")).Warm(t.Context()))
-	})
+func respond(status int) http.HandlerFunc {
+	return func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(status) }
 }
 
-// replaceHashes alters the hashes to simulate a file from an older release with different schemas.
-func replaceHashes(text []byte) []byte {
-	out := append([]byte(nil), text...)
-	for i := 0; i+10 < len(out); i++ {
-		if string(out[i:i+10]) == `"sha256":"` {
-			out[i+10] ^= 1
-		}
+// listEvent has the ID that [fillCache] gives to listSchema.
+var listEvent = wire(700, []byte{0, 0})
+
+// fillCache registers the event types and reads listEvent. It returns an encoded order.
+func fillCache(t *testing.T, registry *testRegistry, cache schemas.Cache) []byte {
+	t.Helper()
+	client := newCachingClient(t, registry, cache)
+	_, err := client.Register(t.Context())
+	require.NoError(t, err)
+	registry.seed(t, 700, listSchema)
+	codec := schemas.NewCodec(client)
+	_, err = codec.Decode(t.Context(), listEvent)
+	require.NoError(t, err)
+	order, err := codec.Encode(t.Context(), orderCreated(t))
+	require.NoError(t, err)
+	return order
+}
+
+func TestCache_StartsWithoutRegistry(t *testing.T) {
+	t.Parallel()
+	for name, outage := range map[string]http.HandlerFunc{
+		"fails":               respond(http.StatusServiceUnavailable),
+		"rejects credentials": respond(http.StatusUnauthorized),
+		"hangs":               nil,
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			registry := newRegistry(t)
+			cache := newCache(t)
+			order := fillCache(t, registry, cache)
+
+			if outage == nil {
+				outage = func(http.ResponseWriter, *http.Request) { <-t.Context().Done() }
+			}
+			registry.failWith(outage)
+			client := newCachingClient(t, registry, cache)
+			require.NoError(t, client.Warm(t.Context()))
+			codec := schemas.NewCodec(client)
+			again, err := codec.Encode(t.Context(), orderCreated(t))
+			require.NoError(t, err)
+			require.Equal(t, order, again, "with the same ID")
+			got, err := codec.Decode(t.Context(), listEvent)
+			require.NoError(t, err)
+			require.JSONEq(t, `{"xs":[],"m":{}}`, string(got.JSON))
+		})
 	}
-	return out
+}
+
+func TestCache_LacksOtherSchemas(t *testing.T) {
+	t.Parallel()
+	registry := newRegistry(t)
+	cache := newCache(t)
+	fillCache(t, registry, cache)
+	registry.failWith(respond(http.StatusServiceUnavailable))
+
+	_, err := schemas.NewCodec(newCachingClient(t, registry, cache)).Decode(t.Context(), wire(699, []byte{0}))
+	require.ErrorAs(t, err, new(*schemas.UnavailableError), "no process has read that schema")
+
+	_, err = cache.Pool.Exec(t.Context(), "UPDATE ebb.schemas SET definition = definition || ' ' WHERE id = 1")
+	require.NoError(t, err)
+	err = newCachingClient(t, registry, cache).Warm(t.Context())
+	require.ErrorAs(t, err, new(*schemas.UnavailableError), "the ID is that of another release's schema")
+}
+
+func TestCache_FollowsRebuiltRegistry(t *testing.T) {
+	t.Parallel()
+	cache := newCache(t)
+	before := fillCache(t, newRegistry(t), cache)
+
+	rebuilt := newRegistry(t)
+	client := newCachingClient(t, rebuilt, cache)
+	require.ErrorAs(t, client.Warm(t.Context()), new(*schemas.NotRegisteredError), "the registry takes precedence")
+	rebuilt.seed(t, 900, listSchema) // later IDs are higher
+	_, err := client.Register(t.Context())
+	require.NoError(t, err)
+	after, err := schemas.NewCodec(client).Encode(t.Context(), orderCreated(t))
+	require.NoError(t, err)
+	require.NotEqual(t, before, after)
+
+	rebuilt.failWith(respond(http.StatusServiceUnavailable))
+	restarted := newCachingClient(t, rebuilt, cache)
+	require.NoError(t, restarted.Warm(t.Context()))
+	codec := schemas.NewCodec(restarted)
+	got, err := codec.Encode(t.Context(), orderCreated(t))
+	require.NoError(t, err)
+	require.Equal(t, after, got)
+	_, err = codec.Decode(t.Context(), listEvent)
+	require.ErrorAs(t, err, new(*schemas.UnavailableError), "the IDs of the lost registry are forgotten")
+}
+
+func TestConfirm_ReplacesStoredSchema(t *testing.T) {
+	t.Parallel()
+	cache := newCache(t)
+	fillCache(t, newRegistry(t), cache)
+	rebuilt := newRegistry(t)
+	rebuilt.seed(t, 700, `{"type":"record","name":"Pair","fields":[{"name":"a","type":"int"},{"name":"b","type":"int"}]}`)
+	client := newCachingClient(t, rebuilt, cache)
+	codec := schemas.NewCodec(client)
+	confirmAndDecode := func() string {
+		client.Confirm(t.Context())
+		got, err := codec.Decode(t.Context(), listEvent)
+		require.NoError(t, err)
+		return string(got.JSON)
+	}
+
+	rebuilt.failWith(respond(http.StatusServiceUnavailable))
+	require.JSONEq(t, `{"xs":[],"m":{}}`, confirmAndDecode())
+	require.JSONEq(t, `{"xs":[],"m":{}}`, confirmAndDecode(), "the outage continues")
+	rebuilt.restore()
+	require.JSONEq(t, `{"a":0,"b":0}`, confirmAndDecode())
+}
+
+func TestRegister_PassesDuringOutageIfStored(t *testing.T) {
+	t.Parallel()
+	registry := newRegistry(t)
+	cache := newCache(t)
+	register := func(status int) error {
+		registry.failWith(respond(status))
+		defer registry.restore()
+		_, err := newCachingClient(t, registry, cache).Register(t.Context())
+		return err
+	}
+	require.ErrorAs(t, register(http.StatusServiceUnavailable), new(*schemas.UnavailableError))
+	fillCache(t, registry, cache)
+	require.NoError(t, register(http.StatusServiceUnavailable))
+	require.ErrorContains(t, register(http.StatusUnauthorized), "check the registry credentials")
+}
+
+func TestCache_IsOptional(t *testing.T) {
+	t.Parallel()
+	cache := newCache(t)
+	cache.Table = "ebb.missing"
+	require.NotEmpty(t, fillCache(t, newRegistry(t), cache))
 }

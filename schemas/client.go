@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"maps"
 	"net"
 	"net/http"
 	"slices"
@@ -57,10 +58,8 @@ type ClientConfig struct {
 	// cache.
 	NegativeCacheTTL time.Duration
 
-	// CacheFile is an optional file that caches registry responses, so that the client can start
-	// while the registry is down. It contains schemas but no secrets. Delete it if the registry is
-	// replaced by another at the same URL.
-	CacheFile string
+	// Cache optionally keeps the registry's answers, so that the client can start while the registry is down.
+	Cache Cache
 
 	// Logger receives log output. If nil, logging is disabled.
 	Logger *slog.Logger
@@ -107,13 +106,15 @@ type Client struct {
 	log     *slog.Logger
 	timeout time.Duration
 	unknown unknownIDs
-	cache   *fileCache
+	cache   tableCache
 
 	flight  singleflight.Group
 	overdue sync.Map // keys in flight that a caller has stopped waiting for
 	writers sync.Map // int -> *writer
 	ids     sync.Map // *message -> int
-	// generation is incremented whenever Refresh remaps IDs.
+	// unconfirmed holds the IDs of the writers that came from the cache. See [Client.Confirm].
+	unconfirmed sync.Map
+	// generation is incremented whenever an ID may have changed its meaning.
 	generation atomic.Int64
 	// refreshes counts the calls of Refresh, and refreshFailed reports whether the last one has failed.
 	refreshes     atomic.Int64
@@ -153,33 +154,92 @@ func NewClient(cfg ClientConfig) (*Client, error) {
 	return &Client{
 		sr: client, events: cfg.Events, ns: cfg.Namespace, http: hc, log: cfg.Logger, timeout: cfg.Timeout,
 		unknown: unknownIDs{ttl: cfg.NegativeCacheTTL},
-		cache:   openFileCache(context.Background(), cfg.CacheFile, cfg.URLs, cfg.Namespace, cfg.Logger),
+		cache:   tableCache{cfg.Cache, cfg.Logger},
 	}, nil
 }
 
-// Close releases idle connections.
-func (c *Client) Close() { c.http.CloseIdleConnections() }
+// Close releases idle connections. It does nothing if c is nil.
+func (c *Client) Close() {
+	if c != nil {
+		c.http.CloseIdleConnections()
+	}
+}
+
+// Ping returns an [UnavailableError] unless the registry answers. It asks for one schema, as a reader does, so it needs no
+// other permission.
+func (c *Client) Ping(ctx context.Context) error {
+	_, err := c.sr.SchemaByID(ctx, 1)
+	response, answered := errors.AsType[*sr.ResponseError](err)
+	belongsToOthers := answered && response.StatusCode == http.StatusForbidden
+	if err == nil || notFound(err, codeSchema) || belongsToOthers {
+		return nil
+	}
+	return unavailable("schema ID 1", err)
+}
 
 // Warm loads the schema IDs of the client's event types, so that they can then be encoded and
-// decoded without the registry. On failure it returns an [UnavailableError], or a joined error with
-// one [NotRegisteredError] per missing type.
+// decoded without the registry. If that is unavailable, it takes them from the [Cache]. On failure it
+// returns an [UnavailableError], or a joined error with one [NotRegisteredError] per missing type.
 func (c *Client) Warm(ctx context.Context) error { return c.Preload(ctx, c.events) }
 
 // Preload is like Warm, for the event types of another service that the client only decodes.
 func (c *Client) Preload(ctx context.Context, events *Contract) error {
-	var errs []error
-	for _, m := range events.messages {
-		_, err := c.idOf(ctx, m)
-		var missing *NotRegisteredError
-		switch {
-		case err == nil:
-		case errors.As(err, &missing):
-			errs = append(errs, err)
-		default:
+	stored := c.cache.ids(ctx, events)
+	asking, cancel := withPatience(ctx, stored != nil)
+	defer cancel()
+	ids, err := c.idsOf(asking, events)
+	switch {
+	case err == nil:
+		if !maps.Equal(ids, stored) {
+			c.cache.saveIDs(ctx, ids)
+		}
+		return nil
+	case ctx.Err() != nil:
+		return err
+	case errors.Is(err, context.DeadlineExceeded) && !isUnavailable(err):
+		err = unavailable("schema IDs", err)
+	}
+	if stored == nil || !isUnavailable(err) {
+		return err
+	}
+	for m, id := range ids {
+		if id != stored[m] { // the registry has been rebuilt
 			return err
 		}
 	}
-	return errors.Join(errs...)
+	c.log.WarnContext(ctx, "schemas: registry unavailable, using the stored schema IDs", "error", err)
+	for m, id := range stored {
+		c.cacheID(m, id)
+	}
+	c.refreshFailed.Store(true) // so that the next refresh looks up all of them
+	return nil
+}
+
+// idsOf returns the schema IDs of a contract's event types. If it fails, it returns those that it has found.
+func (c *Client) idsOf(ctx context.Context, events *Contract) (map[*message]int, error) {
+	ids := map[*message]int{}
+	var errs []error
+	for _, m := range events.messages {
+		id, err := c.idOf(ctx, m)
+		var missing *NotRegisteredError
+		switch {
+		case err == nil:
+			ids[m] = id
+		case errors.As(err, &missing):
+			errs = append(errs, err)
+		default:
+			return ids, err
+		}
+	}
+	return ids, errors.Join(errs...)
+}
+
+// withPatience limits the wait for the registry if the cache has the answer.
+func withPatience(ctx context.Context, isStored bool) (context.Context, context.CancelFunc) {
+	if isStored {
+		return context.WithTimeout(ctx, registryPatience)
+	}
+	return context.WithCancel(ctx)
 }
 
 // awaitInterval is the retry interval of [Client.Await].
@@ -197,8 +257,7 @@ func (c *Client) Await(ctx context.Context, failed func(error)) error {
 		if failed != nil {
 			failed(err)
 		}
-		var unavailable *UnavailableError
-		if !errors.As(err, &unavailable) {
+		if !isUnavailable(err) {
 			return err
 		}
 		c.log.WarnContext(ctx, "waiting for the schema registry", "error", err)
@@ -224,14 +283,10 @@ func (c *Client) idOf(ctx context.Context, m *message) (int, error) {
 			return id, nil
 		}
 		id, err := c.lookup(ctx, m)
-		if _, unavailable := errors.AsType[*UnavailableError](err); unavailable {
-			return c.cachedID(ctx, m, err)
-		}
 		if err != nil {
 			return nil, err
 		}
 		c.cacheID(m, id)
-		c.cache.storeID(ctx, m, id)
 		return id, nil
 	})
 	if err != nil {
@@ -240,23 +295,9 @@ func (c *Client) idOf(ctx context.Context, m *message) (int, error) {
 	return v.(int), nil
 }
 
-// cachedID returns the ID cached by an earlier run, or the error away if there is none.
-func (c *Client) cachedID(ctx context.Context, m *message, unavailable error) (any, error) {
-	id, ok := c.cache.id(m)
-	if !ok {
-		return nil, unavailable
-	}
-	c.log.WarnContext(ctx, "schemas: registry unavailable, using cached schema ID",
-		"subject", m.Subject(c.ns), "schema_id", id, "error", unavailable)
-	c.cacheID(m, id)
-	return id, nil
-}
-
 // cacheID caches the mapping between an event type and its ID, in both directions.
 func (c *Client) cacheID(m *message, id int) {
-	if w, err := newWriter(id, m.schema); err == nil {
-		c.writers.Store(id, w)
-	}
+	c.writers.Store(id, &writer{id: id, schema: m.schema, root: m.root})
 	c.ids.Store(m, id)
 }
 
@@ -307,6 +348,11 @@ func unavailable(op string, err error) error {
 		return &UnavailableError{Op: op, Status: response.StatusCode, Err: fmt.Errorf("error code %d", response.ErrorCode)}
 	}
 	return &UnavailableError{Op: op, Err: err}
+}
+
+func isUnavailable(err error) bool {
+	_, ok := errors.AsType[*UnavailableError](err)
+	return ok
 }
 
 // limitedTransport bounds the size of a response.

@@ -110,10 +110,19 @@ func (c *Codec) decode(ctx context.Context, payload []byte, wraps int) (Decoded,
 	return Decoded{SchemaID: w.id, Name: w.root.name, JSON: out}, nil
 }
 
-// DecodeMessage decodes an Avro payload into the event type named by its schema and returns a
-// pointer such as *SagaEvent. For a record type that is neither Ebb's nor in
+// DecodeMessage decodes a payload in either [Format] into the event type that it names, and returns
+// a pointer such as *SagaEvent. For an Avro record type that is neither Ebb's nor in
 // [ClientConfig.Events], it returns a [DecodeError] with [ReasonIncompatible].
 func (c *Codec) DecodeMessage(ctx context.Context, payload []byte) (Event, error) {
+	if err := checkSize(payload); err != nil {
+		return nil, err
+	}
+	if payload[0] != 0 {
+		return decodeJSONMessage(payload)
+	}
+	if c.client == nil { // the installation writes JSON, so waiting for a registry would only block the topic
+		return nil, &DecodeError{Reason: ReasonSchema, Offset: -1, Detail: "the payload is Avro, but no schema registry is configured"}
+	}
 	w, body, err := c.writerOf(ctx, payload)
 	if err != nil {
 		return nil, err
@@ -165,7 +174,7 @@ func (c *Codec) writerOf(ctx context.Context, payload []byte) (*writer, []byte, 
 		return nil, nil, &DecodeError{Reason: ReasonFormat, Offset: 1, Detail: "schema ID must be between 1 and 2147483647"}
 	}
 	if c.client == nil {
-		return nil, nil, &UnavailableError{Op: fmt.Sprint("schema ID ", id), Err: errors.New("no registry is configured")}
+		return nil, nil, &UnavailableError{Op: fmt.Sprint("schema ID ", id), Err: ErrNoRegistry}
 	}
 	w, err := c.client.writerByID(ctx, int(id))
 	if err != nil {

@@ -16,7 +16,10 @@
 //	JSON  ◀──Codec.Decode──  body decoded with the writer's schema
 //	type  ◀──DecodeMessage─  the same, resolved against Ebb's schema
 //
-// A payload that starts with '{' is plain JSON, which is validated and passed through unchanged.
+// A payload that starts with '{' is plain JSON, which Decode validates and passes through unchanged.
+//
+// An installation writes Ebb's own events in one [Format]. [EncodeJSON] needs no registry, and
+// DecodeMessage accepts both.
 //
 // Because a topic carries several event types, each type has its own subject, named after the topic
 // and record (see [Subject]). A schema may change only if every version can read every other
@@ -46,8 +49,8 @@
 //
 // If the context is canceled, its error is returned instead.
 //
-// A client with [ClientConfig.CacheFile] set can start without the registry, using schemas cached
-// by an earlier run.
+// A client with a [Cache] can start without the registry, using the schemas that any process has
+// stored there.
 //
 // # Limits
 //

@@ -22,28 +22,44 @@ const headerLen = 5
 //
 // Encode returns an [EncodeError] if the schema cannot represent the value exactly.
 func (c *Codec) Encode(ctx context.Context, e Event) ([]byte, error) {
-	m := c.client.events.byType[e.EventType()]
-	if m == nil {
-		return nil, &EncodeError{Type: fmt.Sprintf("%T", e), Detail: fmt.Sprintf("unknown event type %q", e.EventType())}
-	}
-	value := reflect.Indirect(reflect.ValueOf(e))
-	if value.Type() != m.goType {
-		return nil, &EncodeError{Type: m.EventType, Detail: fmt.Sprintf("expected %s, got %T", m.goType, e)}
-	}
-	w := hamba.NewWriter(nil, 1024)
-	if err := write(w, m.encodeSchema, value); err != nil {
-		return nil, &EncodeError{Type: m.EventType, Detail: err.Error()}
+	m, body, err := c.client.events.encodeBody(e)
+	if err != nil {
+		return nil, err
 	}
 	id, err := c.client.idOf(ctx, m)
 	if err != nil {
 		return nil, err
 	}
-	size := headerLen + w.Buffered()
-	if size > MaxPayload {
-		return nil, &EncodeError{Type: m.EventType, Detail: fmt.Sprintf("payload of %d bytes exceeds the limit of %d", size, MaxPayload)}
+	size := headerLen + len(body)
+	if err := checkEncodedSize(m, size); err != nil {
+		return nil, err
 	}
 	header := binary.BigEndian.AppendUint32(make([]byte, 1, size), uint32(id))
-	return append(header, w.Buffer()...), nil
+	return append(header, body...), nil
+}
+
+// encodeBody returns the type of an event, and its Avro encoding without a header.
+func (c *Contract) encodeBody(e Event) (*message, []byte, error) {
+	m := c.byType[e.EventType()]
+	if m == nil {
+		return nil, nil, &EncodeError{Type: fmt.Sprintf("%T", e), Detail: fmt.Sprintf("unknown event type %q", e.EventType())}
+	}
+	value := reflect.Indirect(reflect.ValueOf(e))
+	if value.Type() != m.goType {
+		return nil, nil, &EncodeError{Type: m.EventType, Detail: fmt.Sprintf("expected %s, got %T", m.goType, e)}
+	}
+	w := hamba.NewWriter(nil, 1024)
+	if err := write(w, m.encodeSchema, value); err != nil {
+		return nil, nil, &EncodeError{Type: m.EventType, Detail: err.Error()}
+	}
+	return m, w.Buffer(), nil
+}
+
+func checkEncodedSize(m *message, size int) error {
+	if size > MaxPayload {
+		return &EncodeError{Type: m.EventType, Detail: fmt.Sprintf("payload of %d bytes exceeds the limit of %d", size, MaxPayload)}
+	}
+	return nil
 }
 
 // write validates and writes v. Event structs are not marshaled directly because hamba ignores

@@ -7,6 +7,9 @@ import (
 	"strings"
 )
 
+// ErrNoRegistry is the cause of an [UnavailableError] if an Avro payload is decoded without a registry.
+var ErrNoRegistry = errors.New("no registry is configured")
+
 // UnavailableError reports that the schema registry returned no valid response: it is down, timed
 // out or rejected the credentials, or another service responded. The record is not the cause, so
 // callers should back off and retry.
@@ -31,6 +34,10 @@ func (e *UnavailableError) Error() string {
 	case 404:
 		b.WriteString("; check the registry URL, including its path")
 	case 0:
+		if errors.Is(e.Err, ErrNoRegistry) {
+			b.WriteString("; set EBB_REGISTRY_URL to read Avro events")
+			break
+		}
 		if _, unknown := errors.AsType[x509.UnknownAuthorityError](e.Err); unknown {
 			b.WriteString("; set EBB_REGISTRY_CA to the CA for its certificate")
 			break

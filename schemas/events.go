@@ -7,7 +7,8 @@ import (
 )
 
 // Event is a struct whose fields mirror its schema, in order. Nil slices and empty strings tagged
-// omitzero are encoded as null.
+// omitzero are encoded as null. A field needs a json tag only if its name differs from the schema's
+// in more than case.
 type Event interface {
 	// EventType returns the value of [HeaderEventType].
 	EventType() string
@@ -32,9 +33,9 @@ type SagaEvent struct {
 	Type         string             `avro:"-"` // EventSagaCompleted and so on
 	SagaID       uuid.UUID          `avro:"sagaId"`
 	AggregateID  string             `avro:"aggregateId"`
-	BegunBy      string             `avro:"eventType"` // type of the event that started the saga
-	EventRole    string             `avro:"eventRole"` // its kind: create, change, cancel or extra_create
-	Revision     int64              `avro:"revision"`  // increases with each saga event
+	BegunBy      string             `avro:"eventType" json:"eventType"` // type of the event that started the saga
+	EventRole    string             `avro:"eventRole"`                  // its kind: create, change, cancel or extra_create
+	Revision     int64              `avro:"revision"`                   // increases with each saga event
 	Reason       string             `avro:"reason,omitzero"`
 	Destinations []DestinationState `avro:"destinations"`
 

@@ -72,8 +72,9 @@ func FuzzDecode(f *testing.F) {
 		if why := ambiguous(got.JSON); why != "" {
 			t.Fatalf("%s: %q", why, got.JSON)
 		}
-		if _, err := codec.DecodeMessage(t.Context(), payload); err == nil && got.SchemaID == 0 {
-			t.Fatal("plain JSON became a message")
+		event, err := codec.DecodeMessage(t.Context(), payload)
+		if err == nil && got.SchemaID == 0 && !bytes.Contains(payload, []byte(event.EventType())) && !bytes.Contains(payload, []byte(`\u`)) {
+			t.Fatal("JSON without a type became a message")
 		}
 	})
 }

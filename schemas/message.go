@@ -35,7 +35,8 @@ type message struct {
 	Message
 	goType       reflect.Type
 	schema       *twmb.Schema // for decoding
-	encodeSchema hamba.Schema
+	root         *node        // for the JSON form
+	encodeSchema *hamba.RecordSchema
 }
 
 // Contract is the set of event types that one service publishes. It is immutable.
@@ -72,10 +73,16 @@ func mustMessage(files fs.FS, aggregateType string, e Event) *message {
 		panic(err)
 	}
 	record := hamba.MustParse(string(text)).(*hamba.RecordSchema)
+	schema := twmb.MustParse(string(text))
+	root, err := compile(schema.Root())
+	if err != nil {
+		panic(err)
+	}
 	return &message{
 		Message:      Message{EventType: e.EventType(), FullName: record.FullName(), AggregateType: aggregateType, Schema: string(text)},
 		goType:       reflect.TypeOf(e),
-		schema:       twmb.MustParse(string(text)),
+		schema:       schema,
+		root:         root,
 		encodeSchema: record,
 	}
 }

@@ -111,7 +111,7 @@ func TestDecodeMessage_RejectsUnknownTypes(t *testing.T) {
 	var decode *schemas.DecodeError
 	require.ErrorAs(t, err, &decode)
 	require.Equal(t, schemas.ReasonIncompatible, decode.Reason)
-	_, err = codec.DecodeMessage(t.Context(), []byte(`{}`))
+	_, err = codec.DecodeMessage(t.Context(), []byte(`<xml/>`))
 	require.ErrorAs(t, err, &decode)
 	require.Equal(t, schemas.ReasonFormat, decode.Reason)
 }

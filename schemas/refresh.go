@@ -3,6 +3,7 @@ package schemas
 import (
 	"context"
 	"errors"
+	"strconv"
 
 	"github.com/twmb/franz-go/pkg/sr"
 )
@@ -61,13 +62,29 @@ func (c *Client) refreshAll(ctx context.Context) error {
 		}
 		return true
 	})
-	c.cache.update(ctx, func(d *cacheData) bool { clear(d.Schemas); return true })
 	for m, id := range ids {
 		c.cacheID(m, id)
-		c.cache.storeID(ctx, m, id)
 	}
+	c.cache.saveIDs(ctx, ids)
 	c.generation.Add(1)
 	return nil
+}
+
+// Confirm asks the registry for the schemas that came from the [Cache] during an outage, in case it has been rebuilt with
+// other IDs. It is meant to be called periodically.
+func (c *Client) Confirm(ctx context.Context) {
+	for key := range c.unconfirmed.Range {
+		id := key.(int)
+		_, err := c.sourceOf(ctx, id, "schema ID "+strconv.Itoa(id))
+		if isUnavailable(err) {
+			return
+		}
+		c.unconfirmed.Delete(id)
+		if _, lost := errors.AsType[*UnknownSchemaError](err); !lost {
+			c.writers.Delete(id) // the next record fetches it again
+			c.generation.Add(1)
+		}
+	}
 }
 
 // lookup fetches the schema ID of an event type from the registry.

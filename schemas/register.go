@@ -22,21 +22,37 @@ type Registration struct {
 // against every registered version, regardless of the registry's compatibility setting. If any
 // conflict, it registers nothing and returns a joined error with one [IncompatibleError] per
 // conflict.
+//
+// A deployment that restarts also registers its schemas. If the registry is down and the [Cache] has
+// all their IDs, Register therefore logs a warning and returns neither registrations nor an error.
 func (c *Client) Register(ctx context.Context) ([]Registration, error) {
 	known, err := c.compare(ctx)
+	if isDown(err) && c.cache.ids(ctx, c.events) != nil {
+		c.log.WarnContext(ctx, "schemas: registry unavailable, keeping the stored schema IDs", "error", err)
+		return nil, nil
+	}
 	if err != nil {
 		return nil, err
 	}
 	messages := c.events.messages
 	done := make([]Registration, 0, len(messages))
+	ids := map[*message]int{}
 	for i, m := range messages {
 		r, err := c.register(ctx, m, known[i])
 		if err != nil {
 			return done, err
 		}
 		done = append(done, r)
+		ids[m] = r.ID
 	}
+	c.cache.saveIDs(ctx, ids)
 	return done, nil
+}
+
+// isDown reports whether err shows an outage of the registry, as opposed to wrong credentials or a wrong path.
+func isDown(err error) bool {
+	failure, ok := errors.AsType[*UnavailableError](err)
+	return ok && (failure.Status == 0 || failure.Status >= http.StatusInternalServerError)
 }
 
 // Check compares the client's event types with every registered version, without
@@ -101,7 +117,6 @@ func (c *Client) register(ctx context.Context, m *message, before []sr.SubjectSc
 		return Registration{}, registryError(ctx, op, m.Subject(c.ns), err)
 	}
 	c.cacheID(m, created.ID)
-	c.cache.storeID(ctx, m, created.ID)
 	r := Registration{Subject: m.Subject(c.ns), ID: created.ID, Version: created.Version, New: true}
 	for _, v := range before {
 		if v.ID == created.ID && v.Version == created.Version {

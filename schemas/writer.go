@@ -2,7 +2,6 @@ package schemas
 
 import (
 	"context"
-	"errors"
 	"strconv"
 	"sync"
 	"time"
@@ -61,21 +60,23 @@ func (c *Client) writerByID(ctx context.Context, id int) (*writer, error) {
 	return v.(*writer), nil
 }
 
-// fetch queries the registry, falling back to the on-disk cache if it is unavailable.
+// fetch queries the registry, and falls back to the cache if that is unavailable.
 func (c *Client) fetch(ctx context.Context, id int, op string) (*writer, error) {
-	source, err := c.sourceOf(ctx, id, op)
-	if unavailable, ok := errors.AsType[*UnavailableError](err); ok {
-		if before, known := c.cache.source(id); known {
-			c.log.WarnContext(ctx, "schemas: registry unavailable, using cached schema", "schema_id", id, "error", unavailable)
-			return parseWriterSource(id, before)
-		}
+	stored, isStored := c.cache.source(ctx, id)
+	asking, cancel := withPatience(ctx, isStored)
+	defer cancel()
+	source, err := c.sourceOf(asking, id, op)
+	if isStored && isUnavailable(err) {
+		c.log.WarnContext(ctx, "schemas: registry unavailable, using the stored schema", "schema_id", id, "error", err)
+		c.unconfirmed.Store(id, true)
+		return parseWriterSource(id, stored)
 	}
 	if err != nil {
 		return nil, err
 	}
 	w, err := parseWriterSource(id, source)
 	if err == nil {
-		c.cache.storeSource(ctx, id, source)
+		c.cache.saveSource(ctx, id, source)
 	}
 	return w, err
 }

@@ -53,7 +53,7 @@ func (c *eraseCmd) Run(e *env) error {
 		return err
 	}
 	conn := c.conn()
-	if err := conn.resolveAddrs(true, false); err != nil {
+	if err := conn.resolveAddrs(true); err != nil {
 		return err
 	}
 	keys, err := keyring.Load(os.LookupEnv)

@@ -7,6 +7,7 @@ import (
 	"io"
 	"time"
 
+	"github.com/jackc/pgx/v5/pgxpool"
 	"golang.org/x/time/rate"
 
 	"github.com/ebbline/ebb/cmd/internal/cmderr"
@@ -16,6 +17,7 @@ import (
 	"github.com/ebbline/ebb/internal/ops/setup"
 	"github.com/ebbline/ebb/internal/process/sleep"
 	"github.com/ebbline/ebb/internal/recovery/republish"
+	"github.com/ebbline/ebb/internal/store/sagastore"
 	"github.com/ebbline/ebb/schemas"
 )
 
@@ -23,6 +25,7 @@ type migrateCmd struct {
 	connFlags
 	slotFlag
 	topicFlags
+	eventFormatFlag
 	Wait time.Duration `help:"How long to keep trying while a server is unreachable, such as 5m. By default, the command fails at once."`
 }
 
@@ -31,17 +34,24 @@ func (migrateCmd) Help() string {
 in Kafka, and the schemas in the registry. It reads no files; run "ebb apply" afterward. The command is safe to
 rerun at any time. It preserves existing resources and reports any differences.
 
+The first run stores the format of Ebb's own events, which never changes. With JSON, Ebb registers no schemas, and needs a
+registry only for sources whose events are Avro. With Avro, the command passes while the registry is down if the database
+already has the IDs of all schemas.
+
 Examples:
 
   ebb admin migrate
+  ebb admin migrate --event-format json
   ebb admin migrate --brokers kafka:9092 --partitions 24`
 }
 
 // migrateResult is the output of `ebb admin migrate`. It lists the components that were set up.
 type migrateResult struct {
-	Database *cdc.Result            `json:"database,omitempty"`
-	Topics   []topicResult          `json:"topics,omitempty"`
-	Schemas  []schemas.Registration `json:"schemas,omitempty"`
+	Database *cdc.Result `json:"database,omitempty"`
+	// EventFormat is that of the database.
+	EventFormat schemas.Format         `json:"eventFormat,omitempty"`
+	Topics      []topicResult          `json:"topics,omitempty"`
+	Schemas     []schemas.Registration `json:"schemas,omitempty"`
 }
 
 type topicResult struct {
@@ -54,7 +64,7 @@ type topicResult struct {
 
 func (c *migrateCmd) Run(e *env) error {
 	if c.DSN == "" && len(c.Brokers) == 0 && len(c.Registry) == 0 {
-		if err := c.resolveAddrs(true, true); err != nil {
+		if err := c.resolveAddrs(true); err != nil {
 			return err
 		}
 	}
@@ -88,29 +98,33 @@ func retryWhileUnreachable[T any](e *env, deadline time.Time, server string, set
 func (c *migrateCmd) migrate(e *env) (result migrateResult, err error) {
 	deadline := time.Now().Add(c.Wait)
 	if c.DSN != "" {
-		d, err := retryWhileUnreachable(e, deadline, "PostgreSQL", c.database)
+		result, err = retryWhileUnreachable(e, deadline, "PostgreSQL", c.database)
 		if err != nil {
 			return result, err
 		}
-		result.Database = &d
 	}
 	if len(c.Brokers) > 0 {
 		result.Topics, err = retryWhileUnreachable(e, deadline, "Kafka", c.topics)
 	}
-	if err == nil && len(c.Registry) > 0 {
+	if err == nil && len(c.Registry) > 0 && cmp.Or(result.EventFormat, c.EventFormat) != schemas.JSON {
 		register := func(e *env) ([]schemas.Registration, error) { return e.registerSchemas(c.connFlags) }
 		result.Schemas, err = retryWhileUnreachable(e, deadline, "the schema registry", register)
 	}
 	return result, err
 }
 
-func (c *migrateCmd) database(e *env) (cdc.Result, error) {
+func (c *migrateCmd) database(e *env) (migrateResult, error) {
 	pool, err := e.dialer(c.connFlags).Pool(e.ctx, 1)
 	if err != nil {
-		return cdc.Result{}, err
+		return migrateResult{}, err
 	}
-	pool.Close()
-	return setup.Migrate(e.ctx, c.DSN, c.Namespace, c.slot(c.connFlags))
+	defer pool.Close()
+	database, err := setup.Migrate(e.ctx, c.DSN, c.Namespace, c.slot(c.connFlags), c.EventFormat)
+	if err != nil {
+		return migrateResult{}, err
+	}
+	format, err := sagastore.ReadEventFormat(e.ctx, pool)
+	return migrateResult{Database: &database, EventFormat: format}, err
 }
 
 func (c *migrateCmd) topics(e *env) ([]topicResult, error) {
@@ -138,14 +152,22 @@ func (c *migrateCmd) topics(e *env) ([]topicResult, error) {
 	return out, nil
 }
 
-// registerSchemas registers those of Ebb's schemas that the registry lacks.
-func (e *env) registerSchemas(w connFlags) ([]schemas.Registration, error) {
-	registry, err := w.serviceConfig(e).RegistryClient()
+// registerSchemas registers those of Ebb's schemas that the registry lacks, and stores their IDs in the database if w has one.
+func (e *env) registerSchemas(w connFlags) (found []schemas.Registration, err error) {
+	var pool *pgxpool.Pool
+	if w.DSN != "" {
+		pool, err = e.dialer(w).Pool(e.ctx, 1)
+		if err != nil {
+			return nil, err
+		}
+		defer pool.Close()
+	}
+	registry, err := w.serviceConfig(e).RegistryClient(pool)
 	if err != nil {
 		return nil, cmderr.Usage(err)
 	}
 	defer registry.Close()
-	found, err := registry.Register(e.ctx)
+	found, err = registry.Register(e.ctx)
 	if err != nil {
 		return nil, e.dialer(w).RegistryError(err)
 	}
@@ -156,6 +178,9 @@ func printMigrateResult(w io.Writer, m migrateResult) {
 	state := map[bool]string{true: "created", false: "exists"}
 	if d := m.Database; d != nil {
 		fmt.Fprintf(w, "database is up to date; publication %s, slot %s\n", state[d.PublicationCreated], state[d.SlotCreated])
+	}
+	if m.EventFormat == schemas.JSON {
+		fmt.Fprintln(w, "Ebb's events are JSON, and need no schema registry")
 	}
 	for _, t := range m.Topics {
 		fmt.Fprintf(w, "topic %s %s, %d partitions\n", t.Name, state[t.Created], t.Partitions)

@@ -40,7 +40,7 @@ Examples:
 
 func (c *retentionCmd) Run(e *env) error {
 	conn := c.conn()
-	if err := conn.resolveAddrs(false, false); err != nil {
+	if err := conn.resolveAddrs(false); err != nil {
 		return err
 	}
 	env, err := e.dialer(c.withSlot(conn)).Connect(e.ctx, 2)

@@ -135,7 +135,7 @@ func rejectServerFlags(command *kong.Context) error {
 }
 
 func (c *applyCmd) watch(e *env, cfg apply.Config) error {
-	if err := c.resolveAddrs(true, true); err != nil {
+	if err := c.resolveAddrs(true); err != nil {
 		return err
 	}
 	installation, err := c.connectorFlags.configure(c.topicFlags.installation(c.connFlags), c.Namespace, c.slot(c.connFlags))

@@ -36,12 +36,11 @@ func (f kafkaFlags) conn() connFlags { return connFlags{dbFlags: f.dbFlags, Brok
 type connFlags struct {
 	dbFlags
 	Brokers  []string `help:"Kafka broker addresses." env:"EBB_BROKERS" placeholder:"HOST:PORT" group:"Connection" holds:"broker"`
-	Registry []string `help:"Schema registry URLs." env:"EBB_REGISTRY_URL" placeholder:"URL" group:"Connection" holds:"base-url"`
+	Registry []string `help:"Schema registry URLs. Needed only for Avro events." env:"EBB_REGISTRY_URL" placeholder:"URL" group:"Connection" holds:"base-url"`
 
-	runFile    runfile.File
-	schemaFile string
-	poolSize   int32
-	slotName   string // from --slot
+	runFile  runfile.File
+	poolSize int32
+	slotName string // from --slot
 	// embedded records which addresses came from the run file. Those servers require no
 	// authentication.
 	embedded struct{ postgres, kafka, registry bool }
@@ -56,9 +55,11 @@ type namespaceFlag struct {
 	Namespace names.Namespace `help:"Prefix for topics, consumer groups, schema subjects, slots and connectors. It cannot change after the first migration." env:"EBB_NAMESPACE" placeholder:"NAME" group:"Connection"`
 }
 
-// resolveAddrs sets missing addresses from the run file.
-func (w *connFlags) resolveAddrs(needBrokers, needRegistry bool) error {
-	if w.DSN != "" && (len(w.Brokers) > 0 || !needBrokers) && (len(w.Registry) > 0 || !needRegistry) {
+// resolveAddrs sets missing addresses from the run file. It does not require a registry, because only the database knows
+// whether the installation needs one.
+func (w *connFlags) resolveAddrs(needBrokers bool) error {
+	if w.DSN != "" && (len(w.Brokers) > 0 || !needBrokers) {
+		w.adoptRegistry()
 		return nil
 	}
 	if err := w.fillFromRunFile(); err != nil {
@@ -69,10 +70,23 @@ func (w *connFlags) resolveAddrs(needBrokers, needRegistry bool) error {
 		return w.missingAddrError("--dsn", "EBB_DSN")
 	case needBrokers && len(w.Brokers) == 0:
 		return w.missingAddrError("--brokers", "EBB_BROKERS")
-	case needRegistry && len(w.Registry) == 0:
-		return w.missingAddrError("--registry", "EBB_REGISTRY_URL")
 	}
 	return nil
+}
+
+// adoptRegistry sets a missing registry from the run file, if that has the same database. The schema IDs of any other
+// installation would be wrong.
+func (w *connFlags) adoptRegistry() {
+	if len(w.Registry) > 0 {
+		return
+	}
+	r, _ := w.findRunFile() // the command has all that it must have without that file
+	if r.DSN != w.DSN {
+		return
+	}
+	w.runFile = r
+	w.Registry = r.Registry
+	w.embedded.registry = true
 }
 
 // fillFromRunFile sets the missing addresses that the run file has, if there is one.
@@ -124,14 +138,13 @@ func (f slotFlag) slot(w connFlags) string {
 	return cmp.Or(f.Slot, w.runFile.Slot, w.Namespace.Slot())
 }
 
-// openSession connects and waits for the registry. It preloads the schemas so that transactions
-// never block on fetching them.
+// openSession connects and waits until the session can publish events.
 func (e *env) openSession(ctx context.Context, w connFlags, conns int32) (*service.Session, error) {
 	s, err := service.Open(ctx, w.serviceConfig(e), conns)
 	if err != nil {
 		return nil, err
 	}
-	if err := s.Schemas.Wait(ctx); err != nil {
+	if err := s.Encoder.Wait(ctx); err != nil {
 		s.Close()
 		return nil, err
 	}
@@ -141,7 +154,7 @@ func (e *env) openSession(ctx context.Context, w connFlags, conns int32) (*servi
 // serviceConfig returns the connection settings that the flags describe.
 func (w *connFlags) serviceConfig(e *env) service.Config {
 	return service.Config{
-		DSN: w.DSN, DSNSource: settingSource("--dsn", "EBB_DSN", w.DSN), Brokers: w.Brokers, Registry: w.Registry, SchemaFile: w.schemaFile,
+		DSN: w.DSN, DSNSource: settingSource("--dsn", "EBB_DSN", w.DSN), Brokers: w.Brokers, Registry: w.Registry,
 		Namespace: w.Namespace, EmbeddedKafka: w.embedded.kafka, EmbeddedRegistry: w.embedded.registry, EmbeddedPostgres: w.upRunsPostgres,
 		Slot: slotFlag{w.slotName}.slot(*w), App: w.app, PoolSize: w.poolSize, AWSCredentials: awsauth.KafkaCredentials(),
 		Operator: e.operator, Logger: e.log,
@@ -161,17 +174,16 @@ func (e *env) dialer(w connFlags) dial.Dialer {
 // openReader opens the saga store for a command that publishes no events.
 func (e *env) openReader(db dbFlags) (*dial.Reader, error) {
 	w := connFlags{dbFlags: db}
-	if err := w.resolveAddrs(false, false); err != nil {
+	if err := w.resolveAddrs(false); err != nil {
 		return nil, err
 	}
 	w.Brokers = nil // from the run file; invalid Kafka credentials must not stop the command
 	return e.dialer(w).Reader(e.ctx)
 }
 
-// openOperatorSession opens the saga store for an operator's command that publishes events and so
-// needs the registry.
+// openOperatorSession opens the saga store for an operator's command that publishes events.
 func (e *env) openOperatorSession(w connFlags) (*service.Session, error) {
-	if err := w.resolveAddrs(false, true); err != nil {
+	if err := w.resolveAddrs(false); err != nil {
 		return nil, err
 	}
 	return e.dialer(w).Session(e.ctx, 3)

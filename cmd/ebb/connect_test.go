@@ -29,10 +29,8 @@ func TestCLI_FailsFastOnUnreachableServer(t *testing.T) {
 			"saga list", "admin migrate", "recover --dry-run", "admin retention", "saga retry 21 --reason x", "status", "why 21",
 			"destination pause billing --reason x",
 		}},
-		"the schema registry": {map[string]string{"EBB_REGISTRY_URL": "http://" + unreachableAddr}, []string{
-			"admin migrate --dsn= --brokers=", "recover --dry-run",
-		}},
-		"Kafka": {map[string]string{"EBB_BROKERS": unreachableAddr}, []string{"admin migrate --dsn=", "apply"}},
+		"the schema registry": {map[string]string{"EBB_REGISTRY_URL": "http://" + unreachableAddr}, []string{"admin migrate --dsn= --brokers="}},
+		"Kafka":               {map[string]string{"EBB_BROKERS": unreachableAddr}, []string{"admin migrate --dsn=", "apply"}},
 		"the simulator": {map[string]string{"EBB_SIMULATOR_URL": "http://" + unreachableAddr}, []string{
 			"run simulator rates", "run simulator ledger",
 		}},

@@ -23,6 +23,7 @@ import (
 	"github.com/ebbline/ebb/internal/ops/provision"
 	"github.com/ebbline/ebb/internal/ops/resolve"
 	"github.com/ebbline/ebb/internal/ops/retention"
+	"github.com/ebbline/ebb/internal/ops/setup"
 	"github.com/ebbline/ebb/internal/ops/sheet"
 	"github.com/ebbline/ebb/internal/parse/yamlfile"
 	"github.com/ebbline/ebb/internal/process/lifecycle"
@@ -64,7 +65,8 @@ func exitCode(err error) int {
 		errors.Is(err, sagastore.ErrEmptyPlan), errors.Is(err, apply.ErrFileMissing), errors.Is(err, sheet.ErrInvalid),
 		cmderr.Is[*inspect.AmbiguousError](err), errors.Is(err, inspect.ErrInvalidFilter), errors.Is(err, recovery.ErrInvalid),
 		errors.Is(err, bulk.ErrInvalid), errors.Is(err, resolve.ErrInvalid), errors.Is(err, demo.ErrInvalidURL),
-		cmderr.Is[*provision.MappingError](err), cmderr.Is[*mapping.MismatchError](err), errors.Is(err, provision.ErrNoEbb):
+		cmderr.Is[*provision.MappingError](err), cmderr.Is[*mapping.MismatchError](err), errors.Is(err, provision.ErrNoEbb),
+		cmderr.Is[*setup.FormatError](err):
 		return exitUsage
 	case cmderr.Is[*cmderr.UnreachableError](err), cmderr.Is[*pgconn.ConnectError](err), cmderr.Is[*schemas.UnavailableError](err),
 		cmderr.Is[*connector.UnreachableError](err), cmderr.Is[*auth.RejectedError](err), cmderr.Is[*auth.UnreachableError](err),

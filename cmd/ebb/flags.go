@@ -10,6 +10,7 @@ import (
 	"github.com/ebbline/ebb/internal/ops/inspect"
 	"github.com/ebbline/ebb/internal/parse/timetext"
 	"github.com/ebbline/ebb/internal/parse/userfile"
+	"github.com/ebbline/ebb/schemas"
 )
 
 // typeMapper makes parse the parser for all flags of type T.
@@ -35,15 +36,9 @@ func parseTime(text string) (time.Time, error) {
 	return timetext.ParseTime(text, time.Now())
 }
 
-// schemaCacheFlag holds the flags for services that publish events.
-type schemaCacheFlag struct {
-	SchemaFile string `help:"Cache file for schema registry responses. Allows startup while the registry is unavailable." env:"EBB_SCHEMA_FILE" placeholder:"FILE" type:"path"`
-}
-
-// withSchemaFile returns w with the schema cache file set.
-func (p schemaCacheFlag) withSchemaFile(w connFlags) connFlags {
-	w.schemaFile = p.SchemaFile
-	return w
+// eventFormatFlag chooses the event format of a new installation.
+type eventFormatFlag struct {
+	EventFormat schemas.Format `help:"Format of Ebb's own events in a new database: json, or avro, which needs a schema registry. Defaults to avro. An existing database keeps its format, and rejects the other." env:"EBB_EVENT_FORMAT" placeholder:"FORMAT"`
 }
 
 // limitFlag limits the length of a list.

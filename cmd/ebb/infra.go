@@ -40,9 +40,10 @@ func (e *env) announceDownload(version string) {
 func (c *upCmd) startInfra(e *env) (*infra.Servers, error) {
 	cfg := c.infraConfig(e)
 	cfg.DevSQL = filepath.Join(c.Sources, "dev.sql")
+	cfg.EventFormat = c.EventFormat
 	servers, err := infra.Start(e.ctx, cfg, c.Partitions)
 	if err != nil {
-		return nil, err
+		return nil, c.explainFormat(err)
 	}
 	if err := c.setUpSample(e, servers); err != nil {
 		return nil, errors.Join(err, servers.Stop(e.ctx))

@@ -3,6 +3,8 @@ package main
 import (
 	"cmp"
 
+	"github.com/jackc/pgx/v5/pgxpool"
+
 	"github.com/ebbline/ebb/internal/ops/provision"
 	"github.com/ebbline/ebb/schemas"
 )
@@ -21,7 +23,7 @@ func (f topicFlags) installation(w connFlags) provision.Config {
 
 // openInstallation connects to Ebb's database and Kafka for a command that registers files.
 func (e *env) openInstallation(w connFlags, slot slotFlag, t topicFlags, c connectorFlags) (provision.Config, func(), error) {
-	if err := w.resolveAddrs(true, false); err != nil {
+	if err := w.resolveAddrs(true); err != nil {
 		return provision.Config{}, nil, err
 	}
 	cfg, err := c.configure(t.installation(w), w.Namespace, slot.slot(w))
@@ -32,7 +34,7 @@ func (e *env) openInstallation(w connFlags, slot slotFlag, t topicFlags, c conne
 	if err != nil {
 		return cfg, nil, err
 	}
-	codec, closeCodec := e.openCodec(w)
+	codec, closeCodec := e.openCodec(w, cfg.Pool)
 	cfg.Decoder = codec
 	return cfg, func() {
 		closeCodec()
@@ -42,11 +44,8 @@ func (e *env) openInstallation(w connFlags, slot slotFlag, t topicFlags, c conne
 
 // openCodec returns a codec and a function that closes it. Without a usable schema registry, the codec
 // decodes only JSON. openCodec must be called after resolveAddrs.
-func (e *env) openCodec(w connFlags) (*schemas.Codec, func()) {
-	if len(w.Registry) == 0 {
-		return schemas.NewCodec(nil), func() {}
-	}
-	registry, err := w.serviceConfig(e).RegistryClient()
+func (e *env) openCodec(w connFlags, pool *pgxpool.Pool) (*schemas.Codec, func()) {
+	registry, err := w.serviceConfig(e).RegistryClient(pool)
 	if err != nil {
 		e.log.WarnContext(e.ctx, "Avro payloads cannot be decoded", "error", err)
 		return schemas.NewCodec(nil), func() {}

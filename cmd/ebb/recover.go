@@ -22,6 +22,7 @@ type recoverCmd struct {
 	connFlags
 	connectFlags
 	slotFlag
+	eventFormatFlag
 	Source      string        `help:"Recover only this source, while services keep running." placeholder:"NAME" nonempty:""`
 	DryRun      bool          `help:"Report what was lost, and look up recent outbox rows in Kafka, without changing anything. Some losses are found only while applying." name:"dry-run" xor:"dry"`
 	Reason      string        `help:"Reason to record in the audit log." placeholder:"TEXT"`
@@ -45,7 +46,8 @@ system. Lost commits are rebuilt from Kafka. A step that may have run without le
 its idempotency key, or left to you. The command is safe to interrupt and rerun.
 
 First, the command applies the migrations that a restored backup lacks, and registers Ebb's schemas if the registry has
-lost them. It rejects an empty database unless you pass --takeover.
+lost them. It rejects an empty database unless you pass --takeover. That gets the event format of the database that
+owns Kafka, and needs --event-format only if none does.
 
 Events that were written after the consumers and compensators stopped are not in doubt, unless one of those processes was
 killed or could not reach Kafka, or Kafka has lost records. The command then prints the reason.
@@ -236,7 +238,7 @@ func recoveryError(result recoveryResult) error {
 // startInfra resolves the server addresses. If they belong to an `ebb up` that has exited, it
 // runs the embedded servers until stop is called.
 func (c *recoverCmd) startInfra(e *env) (stop func(), err error) {
-	if err := c.resolveAddrs(true, true); err != nil {
+	if err := c.resolveAddrs(true); err != nil {
 		return nil, err
 	}
 	c.Slot = c.slot(c.connFlags)

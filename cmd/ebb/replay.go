@@ -61,7 +61,7 @@ func (c *replayCmd) Run(e *env) error {
 	}
 	return c.startOperation(e, c.dbFlags, s, func(ctx context.Context, v *sagastore.Version, from, until time.Time) error {
 		w := c.connFlags
-		if err := w.resolveAddrs(true, true); err != nil {
+		if err := w.resolveAddrs(true); err != nil {
 			return err
 		}
 		open, err := e.dialer(w).Session(e.ctx, 2)

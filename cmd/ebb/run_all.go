@@ -10,7 +10,6 @@ type allCmd struct {
 	connFlags
 	serverFlags
 	consoleFlags
-	schemaCacheFlag
 	memoryFlag
 	batchFlag
 	retentionFlags
@@ -41,7 +40,7 @@ func (c *allCmd) Run(e *env) error {
 	if err := c.checkAuditInterval(); err != nil {
 		return err
 	}
-	if err := c.resolveAddrs(true, true); err != nil {
+	if err := c.resolveAddrs(true); err != nil {
 		return err
 	}
 	gate, err := c.newGate(e, c.HTTP)
@@ -50,7 +49,7 @@ func (c *allCmd) Run(e *env) error {
 	}
 	c.printURLWhenReady(e)
 	limitMemory(c.MemoryBudget)
-	conn := c.withSlot(c.withSchemaFile(c.connFlags))
+	conn := c.withSlot(c.connFlags)
 	all := services.AllConfig{
 		Service: e.service(heartbeat.All, conn, c.serverFlags), Gate: gate,
 		Batch: c.Batch, MemoryBudget: c.MemoryBudget.bytes(), Keep: c.Keep, AuditInterval: c.AuditInterval,

@@ -13,7 +13,6 @@ import (
 type compensatorCmd struct {
 	connFlags
 	serverFlags
-	schemaCacheFlag
 	memoryFlag
 }
 
@@ -24,11 +23,11 @@ failed sagas wait for compensation.`
 }
 
 func (c *compensatorCmd) Run(e *env) error {
-	if err := c.resolveAddrs(true, true); err != nil {
+	if err := c.resolveAddrs(true); err != nil {
 		return err
 	}
 	limitMemory(c.MemoryBudget)
-	svc := e.service(heartbeat.Compensator, c.withSchemaFile(c.connFlags), c.serverFlags)
+	svc := e.service(heartbeat.Compensator, c.connFlags, c.serverFlags)
 	return svc.Run(e.ctx, 8, func(g *lifecycle.Group, ops *lifecycle.Ops, s *service.Session) error {
 		p := host.NewProcess(g, s, worker.ProcessConfig{
 			Worker: process.WorkerName(), Grace: c.Grace, Metrics: worker.NewMetrics(ops.Registry),

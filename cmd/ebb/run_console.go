@@ -32,13 +32,12 @@ func (f consoleFlags) printURLWhenReady(e *env) {
 type consoleCmd struct {
 	connFlags
 	serverFlags
-	schemaCacheFlag
 	consoleFlags
 	slotFlag
 }
 
 func (c *consoleCmd) Run(e *env) error {
-	if err := c.resolveAddrs(true, true); err != nil {
+	if err := c.resolveAddrs(true); err != nil {
 		return err
 	}
 	gate, err := c.newGate(e, c.HTTP)
@@ -47,7 +46,7 @@ func (c *consoleCmd) Run(e *env) error {
 	}
 	c.printURLWhenReady(e)
 	limitMemory(0)
-	svc := e.service("console", c.withSlot(c.withSchemaFile(c.connFlags)), c.serverFlags)
+	svc := e.service("console", c.withSlot(c.connFlags), c.serverFlags)
 	svc.API, err = svc.Listen(e.ctx, "http", c.HTTP)
 	if err != nil {
 		return err

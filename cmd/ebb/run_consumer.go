@@ -10,7 +10,6 @@ import (
 type consumerCmd struct {
 	connFlags
 	serverFlags
-	schemaCacheFlag
 	memoryFlag
 	batchFlag
 	Destination string `help:"Run only this destination's consumer, to scale it independently." env:"EBB_DESTINATION" placeholder:"NAME"`
@@ -27,11 +26,11 @@ Examples:
 }
 
 func (c *consumerCmd) Run(e *env) error {
-	if err := c.resolveAddrs(true, true); err != nil {
+	if err := c.resolveAddrs(true); err != nil {
 		return err
 	}
 	limitMemory(c.MemoryBudget)
-	return host.Run(e.ctx, e.service(heartbeat.Consumer(c.Destination), c.withSchemaFile(c.connFlags), c.serverFlags), host.Config{
+	return host.Run(e.ctx, e.service(heartbeat.Consumer(c.Destination), c.connFlags, c.serverFlags), host.Config{
 		Only: c.Destination, Batch: c.Batch, Worker: process.WorkerName(), Lookup: services.Lookup(),
 		MemoryBudget: c.MemoryBudget.bytes(), ServeHTTP: true,
 	})

@@ -76,7 +76,7 @@ func (c *monitorCmd) Run(e *env) error {
 	if err := c.checkAuditInterval(); err != nil {
 		return err
 	}
-	if err := c.resolveAddrs(true, true); err != nil {
+	if err := c.resolveAddrs(true); err != nil {
 		return err
 	}
 	limitMemory(0)
@@ -113,6 +113,9 @@ func runMonitor(e *env, cfg services.MonitorConfig, g *lifecycle.Group, ops *lif
 		return err
 	}
 	defer env.Pool.Close()
+	if err := cfg.Conn.CheckRegistry(e.ctx, env.Pool); err != nil {
+		return err
+	}
 	cfg.Env = env
 	cfg.Store, err = sagastore.Open(sagastore.Config{Env: env, Encoder: dial.NoEncoder{}})
 	if err != nil {

@@ -54,8 +54,18 @@ func (f sampleFlags) resolve(needBrokers bool) (connFlags, error) {
 	case w.DSN == "":
 		return w, f.missingAddrError("--sample-dsn", orderservice.DSNVariable)
 	}
-	err := w.resolveAddrs(needBrokers, true)
-	return w, err
+	if len(w.Registry) == 0 {
+		if err := w.fillFromRunFile(); err != nil {
+			return w, err
+		}
+	}
+	if err := w.resolveAddrs(needBrokers); err != nil {
+		return w, err
+	}
+	if len(w.Registry) == 0 { // the sample's events are Avro in every installation
+		return w, w.missingAddrError("--registry", "EBB_REGISTRY_URL")
+	}
+	return w, nil
 }
 
 var errNoSample = cmderr.Usage(errors.New("the sample order service is not a source of this installation; " +
@@ -75,7 +85,6 @@ func (e *env) sampleConfig(w connFlags) (orderservice.Config, error) {
 type producerServeCmd struct {
 	sampleFlags
 	serverFlags
-	schemaCacheFlag
 	authFlags
 	HTTP       string `help:"Listen address for the order API and pages." default:"127.0.0.1:0" name:"http" env:"EBB_HTTP" placeholder:"HOST:PORT" holds:"listener"`
 	ConsoleURL string `help:"URL at which browsers reach the console, for links from the pages." name:"console-url" env:"EBB_CONSOLE_URL" placeholder:"URL" holds:"name"`
@@ -95,7 +104,7 @@ func (c *producerServeCmd) Run(e *env) error {
 	if err != nil {
 		return err
 	}
-	cfg, err := e.sampleConfig(c.withSchemaFile(w))
+	cfg, err := e.sampleConfig(w)
 	if err != nil {
 		return err
 	}

@@ -23,7 +23,7 @@ type relayCmd struct {
 }
 
 func (c *relayCmd) Run(e *env) error {
-	if err := c.resolveAddrs(true, false); err != nil {
+	if err := c.resolveAddrs(true); err != nil {
 		return err
 	}
 	w := c.withSlot(c.withPool(c.connFlags))

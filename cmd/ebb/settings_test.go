@@ -288,7 +288,7 @@ func handlerSettings(addr string) []setting {
 		field("Namespace", holdsValue), field("DataDir", holdsName),
 		variable("EBB_DSN", holdsDSN), variable("EBB_BROKERS", holdsBroker), variable("EBB_REGISTRY_URL", holdsBaseURL),
 		variable("EBB_OPS", holdsListener), variable("EBB_NAMESPACE", holdsValue), variable("EBB_DATA", holdsName),
-		variable("EBB_GRACE", holdsValue), variable("EBB_POOL_SIZE", holdsValue), variable("EBB_SCHEMA_FILE", holdsName),
+		variable("EBB_GRACE", holdsValue), variable("EBB_POOL_SIZE", holdsValue),
 	}
 }
 

@@ -24,7 +24,7 @@ func inspectConfig(env process.Env, store *sagastore.Store) inspect.StatusConfig
 
 // openStatus opens the saga store and returns the configuration for reading the pipeline's status.
 func (e *env) openStatus(ctx context.Context, w connFlags) (*dial.Reader, inspect.StatusConfig, error) {
-	if err := w.resolveAddrs(false, false); err != nil {
+	if err := w.resolveAddrs(false); err != nil {
 		return nil, inspect.StatusConfig{}, err
 	}
 	r, err := e.dialer(w).Reader(ctx)
@@ -117,7 +117,7 @@ func (c *statusCmd) Run(e *env) error {
 // open connects to the database, and returns the configuration of the checks.
 func (c *statusCmd) open(e *env) (*dial.Reader, health.Config, error) {
 	w := c.withSlot(c.connFlags)
-	if err := w.resolveAddrs(false, false); err != nil {
+	if err := w.resolveAddrs(false); err != nil {
 		return nil, health.Config{}, err
 	}
 	r, status, err := e.openStatus(e.ctx, w)

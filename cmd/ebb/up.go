@@ -21,6 +21,7 @@ import (
 
 type upCmd struct {
 	infraFlags
+	eventFormatFlag
 	retentionFlags
 	authFlags
 	hostsFlag
@@ -46,7 +47,10 @@ type upCmd struct {
 
 func (upCmd) Help() string {
 	return `This is for development, and not for production, because its broker is only a stand-in for Kafka. To run Ebb as one
-process in production, use "ebb run all".`
+process in production, use "ebb run all".
+
+If neither --event-format nor EBB_EVENT_FORMAT is set, the format comes from that variable in the project's .env file. No
+other line of that file is used.`
 }
 
 func (c *upCmd) Run(e *env, command *kong.Context) error {
@@ -65,6 +69,13 @@ func (c *upCmd) Run(e *env, command *kong.Context) error {
 	c.Slot = cmp.Or(c.Slot, c.Namespace.Slot())
 	if c.Demo > 0 && !c.hasSampleFile() {
 		return fmt.Errorf("--demo: %w", errNoSample)
+	}
+	if c.EventFormat == "" {
+		format, err := readEventFormat(settingsFile)
+		if err != nil {
+			return err
+		}
+		c.EventFormat = format
 	}
 	lock, err := infra.Lock(c.Data)
 	if err != nil {

@@ -15,7 +15,7 @@ func TestUp_RejectsUnusedSettings(t *testing.T) {
 	testkit.Slow(t)
 	for _, name := range []string{
 		"EBB_DSN", "EBB_BROKERS", "EBB_REGISTRY_URL", "EBB_REGISTRY_CA", "EBB_KAFKA_TLS", "EBB_CONNECT_URL", "EBB_DESTINATION",
-		"EBB_SCHEMA_FILE", "EBB_SIMULATOR_URL", "EBB_URL", "EBB_CDC_USER",
+		"EBB_SIMULATOR_URL", "EBB_URL", "EBB_CDC_USER",
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Setenv(name, "s3cret")

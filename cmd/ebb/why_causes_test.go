@@ -253,7 +253,7 @@ func TestWhy_Causes(t *testing.T) {
 			}
 			require.NoError(c, c.store.Inbox.StoreDecoded(c.Context(), []sagastore.UndecodedStep{unread}))
 		}, want: "Schema unavailable.*failed to decode event: schema 7 is not registered",
-			next: "start the schema registry, or register the schema"},
+			next: "start the schema registry, set `EBB_REGISTRY_URL` or register the schema"},
 		{name: "body", plant: func(c *whyFixture, name string) {
 			unread := sagastore.UndecodedStep{
 				Saga: c.id(name), Aggregate: sagastore.Key{Type: "order", ID: name}, Dest: name,

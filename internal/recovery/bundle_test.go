@@ -39,6 +39,8 @@ type testBundle struct {
 	pool  *pgxpool.Pool
 	codec *schemas.Codec
 	store *sagastore.Store
+	// writesJSON makes the store encode its events as JSON, and not with codec.
+	writesJSON bool
 	// watermark is nil unless the test has a topic whose end offsets date new versions.
 	watermark func(ctx context.Context, topic string) (*sagastore.Watermark, error)
 }
@@ -77,9 +79,17 @@ func newBundle(t *testing.T, dsn string, codec *schemas.Codec) *testBundle {
 	return b
 }
 
+// Encode implements [sagastore.Encoder].
+func (b *testBundle) Encode(ctx context.Context, event schemas.Event) ([]byte, error) {
+	if b.writesJSON {
+		return schemas.EncodeJSON(event)
+	}
+	return b.codec.Encode(ctx, event)
+}
+
 func (b *testBundle) open() {
 	var err error
-	b.store, err = sagastore.Open(sagastore.Config{Env: testkit.Env(b.pool), Encoder: b.codec, Keyring: b.keys, Watermark: b.watermark})
+	b.store, err = sagastore.Open(sagastore.Config{Env: testkit.Env(b.pool), Encoder: b, Keyring: b.keys, Watermark: b.watermark})
 	require.NoError(b.t, err)
 }
 

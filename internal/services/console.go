@@ -72,10 +72,10 @@ func PublicHandler(g *signin.Gate, ops *lifecycle.Ops, h http.Handler) http.Hand
 	return mux
 }
 
-// checkWritable returns an error until the database identity is verified and the schemas are loaded.
+// checkWritable returns an error until the database identity is verified and the encoder is loaded.
 func checkWritable(ctx context.Context, s *service.Session) error {
 	if err := s.Guard.Verified(); err != nil {
 		return err
 	}
-	return s.Schemas.Check(ctx)
+	return s.Encoder.Check(ctx)
 }

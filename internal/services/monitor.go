@@ -82,7 +82,7 @@ func addConnectorWatchers(g *lifecycle.Group, ops *lifecycle.Ops, cfg MonitorCon
 
 // addAudit adds the delivery audit of every stream, and exports its coverage as a metric.
 func addAudit(g *lifecycle.Group, ops *lifecycle.Ops, cfg MonitorConfig) error {
-	registry, err := cfg.Conn.RegistryClient()
+	registry, err := cfg.Conn.RegistryClient(cfg.Pool)
 	if err != nil {
 		return err
 	}
@@ -133,7 +133,7 @@ func addTraces(g *lifecycle.Group, cfg MonitorConfig) error {
 	if collector == nil {
 		return nil
 	}
-	registry, err := cfg.Conn.RegistryClient()
+	registry, err := cfg.Conn.RegistryClient(cfg.Pool)
 	if err != nil {
 		return err
 	}

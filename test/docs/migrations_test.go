@@ -28,7 +28,9 @@ var frozen = map[string]string{
 	"ebb/migrations/0008_prior_rows.sql":         "7afbfe4e0d4d9e79",
 	"ebb/migrations/0009_redone_steps.sql":       "a62d5550311fbcb2",
 	"ebb/migrations/0010_condition_choices.sql":  "a1cc8586e4cd7d88",
+	"ebb/migrations/0011_event_format.sql":       "fc8186695f48aba8",
 	"orders/migrations/0001_orders.sql":          "0c107a1054ea7a05",
+	"orders/migrations/0002_schemas.sql":         "17b4a317050a6905",
 }
 
 func TestMigrations_AreFrozen(t *testing.T) {

@@ -64,6 +64,8 @@ func TestSagaTables_HaveNoOtherWriter(t *testing.T) {
 			return fs.SkipDir
 		case file == "internal/process/migrate": // it runs the migrations, and writes the table of their versions
 			return fs.SkipDir
+		case file == "schemas/cache.go": // it writes the table of schemas that its caller names
+			return nil
 		case strings.HasSuffix(file, "_test.go"), path.Ext(file) != ".go" && path.Ext(file) != ".sql":
 			return nil
 		}

@@ -7,9 +7,11 @@ import (
 	"os"
 	"slices"
 	"strings"
+	"sync"
 	"testing"
 	"testing/fstest"
 
+	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
 	"github.com/ebbline/ebb/consumers"
@@ -52,6 +54,9 @@ type ticketOffice struct {
 	config  consumers.Config
 	api     *fakeapi.API // the queue, and the receiver of outcomes
 	ledger  fakeapi.Ledger
+
+	services harness.Processes
+	outcomes sync.Map // the states that the webhook has received
 }
 
 func (o *ticketOffice) Do(_ context.Context, call consumers.Call[soldTicket]) (soldTicket, error) {
@@ -66,7 +71,7 @@ func (o *ticketOffice) Undo(_ context.Context, _ consumers.Call[soldTicket], res
 
 func (o *ticketOffice) serveAPI(r fakeapi.Request) fakeapi.Response {
 	if r.Path == "/outcomes" {
-		return fakeapi.Response{}
+		return o.recordOutcome(r)
 	}
 	if !strings.HasPrefix(r.Header.Get("Authorization"), "AWS4-HMAC-SHA256 Credential=AKID/") {
 		return fakeapi.Response{Status: http.StatusForbidden}
@@ -77,6 +82,12 @@ func (o *ticketOffice) serveAPI(r fakeapi.Request) fakeapi.Response {
 
 func startTicketOffice(t *testing.T) *ticketOffice {
 	t.Helper()
+	return startTicketOfficeOn(t, harness.StartKafka(t))
+}
+
+// startTicketOfficeOn takes the settings of the broker and, if there is one, the registry.
+func startTicketOfficeOn(t *testing.T, kafka []string, migrateFlags ...string) *ticketOffice {
+	t.Helper()
 	o := &ticketOffice{cluster: testkit.StartCluster(t, testkit.Databases{"ebb": nil, "tickets": nil})}
 	o.cluster.Exec("tickets", `CREATE TABLE outbox (id uuid PRIMARY KEY DEFAULT gen_random_uuid(), ticket text NOT NULL, type text NOT NULL,
 		payload jsonb NOT NULL, created_at timestamptz NOT NULL DEFAULT clock_timestamp()); CREATE INDEX ON outbox (created_at)`)
@@ -84,25 +95,27 @@ func startTicketOffice(t *testing.T) *ticketOffice {
 	require.NoError(t, os.CopyFS(o.dir, ticketProject))
 	o.api = &fakeapi.API{Handler: o.serveAPI, RecordCalls: true}
 	api := o.api.Start(t)
-	kafka := harness.StartKafka(t)
 	o.config = consumers.Config{
-		DSN:          o.cluster.DSN("ebb"),
-		Brokers:      []string{strings.TrimPrefix(kafka[0], "EBB_BROKERS=")},
-		RegistryURLs: []string{strings.TrimPrefix(kafka[1], "EBB_REGISTRY_URL=")},
-		Logger:       slog.New(slog.NewTextHandler(t.Output(), nil)),
+		DSN:     o.cluster.DSN("ebb"),
+		Brokers: []string{settingValue(kafka[0])},
+		Logger:  slog.New(slog.NewTextHandler(t.Output(), nil)),
+	}
+	if len(kafka) > 1 {
+		o.config.RegistryURLs = []string{settingValue(kafka[1])}
 	}
 
 	shared := harness.NewInstallation(t, kafka...).With("EBB_DSN="+o.config.DSN, "EBB_ALLOW_PRIVATE=1")
 	sources := []string{"TICKETS_DSN=" + o.cluster.DSN("tickets"), "TICKETS_URL=" + api}
 	destinations := []string{"QUEUE_URL=" + api, "QUEUE_KEY=s3cret"}
 	o.ebb = shared.With(sources...).With("EBB_SOURCES="+o.dir+"/sources", "EBB_DESTINATIONS="+o.dir+"/consumers")
-	o.ebb.Run(0, "admin", "migrate", "--partitions", "1")
+	o.ebb.Run(0, append([]string{"admin", "migrate", "--partitions", "1"}, migrateFlags...)...)
 	o.ebb.Run(0, "apply", "--partitions", "1")
-	slices.Concat(
+	o.services = slices.Concat(
 		shared.With(sources...).LaunchServices("relay", "monitor"),
 		shared.With(destinations...).LaunchServices("consumer"),
 		shared.With(sources...).With(destinations...).LaunchServices("compensator"),
-	).AwaitReady()
+	)
+	o.services.AwaitReady()
 	return o
 }
 
@@ -125,10 +138,29 @@ func (o *ticketOffice) serve(t *testing.T, h consumers.Handler[soldTicket, soldT
 	}
 }
 
+// startStoppableHandler is like startHandler, but returns a function that stops the handler.
+func (o *ticketOffice) startStoppableHandler(t *testing.T) (stop func()) {
+	client := consumers.NewClient(o.config)
+	consumers.Add(client, "seats", o)
+	ctx, cancel := context.WithCancel(t.Context())
+	var running sync.WaitGroup
+	running.Go(func() { assert.NoError(t, client.Run(ctx)) })
+	t.Cleanup(running.Wait)
+	return func() {
+		cancel()
+		running.Wait()
+	}
+}
+
 // writeAndAwait writes an event of ticket 1, and waits until that ticket has exactly the given effects.
 func (o *ticketOffice) writeAndAwait(t *testing.T, eventType, effects string) {
 	t.Helper()
 	o.cluster.Exec("tickets", `INSERT INTO outbox (ticket, type, payload) VALUES ('1', '`+eventType+`', '{"id": "1"}')`)
+	o.awaitEffects(t, effects)
+}
+
+func (o *ticketOffice) awaitEffects(t *testing.T, effects string) {
+	t.Helper()
 	testkit.Eventually(t, func() (bool, string) {
 		got := strings.Join(o.ledger.Effects("1"), " ")
 		return got == effects, "the effects are: " + got

@@ -15,8 +15,8 @@ import (
 )
 
 // TestRegistryOutage checks that nothing is parked or skipped because the schema registry is
-// unavailable or rejects the credentials (G10). A service that starts during the outage waits and
-// reports why, cached schemas keep working, and no restart is needed afterward.
+// unavailable or rejects the credentials (G10). A service that starts during the outage without stored
+// schemas waits and reports why, cached schemas keep working, and no restart is needed afterward.
 func TestRegistryOutage(t *testing.T) {
 	t.Parallel()
 	registry := testkit.NewProxy(t)
@@ -60,23 +60,17 @@ func TestRegistryOutage(t *testing.T) {
 	s.oracle()
 }
 
-// A producer with a schema cache file starts and accepts orders without the registry.
-func TestProducer_StartsWithCachedSchemas(t *testing.T) {
+// The whole sample restarts and takes orders without the registry.
+func TestSample_RestartsWhileRegistryIsDown(t *testing.T) {
 	t.Parallel()
 	registry := testkit.NewProxy(t)
 	s := startWithRegistryProxy(t, chain(), registry)
 	s.others.AwaitReady()
-	s.awaitCompleted(s.create(), 1) // the consumers load an event's schema when they first need it
-	file := t.TempDir() + "/schemas.json"
-	args := []string{"--registry", registry.URL, "--schema-file", file}
-	require.Zero(t, s.producer.Stop())
-	s.producer = s.service("producer", args...)
-	s.producer.AwaitReady()
-	require.Zero(t, s.producer.Stop())
+	s.awaitCompleted(s.create(), 1) // the consumers store an event's schema when they first need it
+	s.others.Stop()
 	registry.Fail(0)
-	s.producer = s.service("producer", args...)
-	s.producer.AwaitReady()
-	s.orders = harness.OrdersAt(s.ebb, s.producer)
+	s.others.Launch()
+	s.others.AwaitReady()
 	s.awaitCompleted(s.create(), 1)
 	s.oracle()
 }

@@ -65,12 +65,13 @@ func cdcHeaders(id, eventType string) []kgo.RecordHeader {
 }
 
 // startWithRegistryProxy is like startSplit but puts the registry behind a proxy, which may be
-// unavailable when the services start.
+// unavailable when the services start. No schemas are stored yet.
 func startWithRegistryProxy(t *testing.T, f *fixture, before *testkit.Proxy) *splitStack {
 	t.Helper()
 	a := startSplitInfra(t, f, harness.Options{})
 	addresses, ok := a.ebb.Addresses()
 	require.True(t, ok)
+	a.ordersText("WITH forgotten AS (DELETE FROM orders.schemas) SELECT ''")
 	before.SetTarget(addresses.Registry[0])
 	a.launchServices(f, "--registry", before.URL)
 	return a

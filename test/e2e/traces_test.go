@@ -130,10 +130,17 @@ func requireSpansMatchCalls(t *testing.T, spans []*tracepb.Span, sim *harness.Si
 
 func TestTraces_RejectedOrderIsOneTrace(t *testing.T) {
 	t.Parallel()
+	for _, format := range []string{"avro", "json"} {
+		t.Run(format, func(t *testing.T) { testRejectedOrderTrace(t, "EBB_EVENT_FORMAT="+format) })
+	}
+}
+
+func testRejectedOrderTrace(t *testing.T, setting string) {
+	t.Parallel()
 	c := startCollector(t)
 	sim := harness.StartSim(t)
 	sim.Change(simulator.Settings{Rejections: map[string]simulator.Rate{simulator.Billing: 10_000}})
-	ebb := harness.Start(t, harness.Options{Sim: sim, Env: c.env()})
+	ebb := harness.Start(t, harness.Options{Sim: sim, Embedded: true, Env: append(c.env(), setting)})
 
 	const trace, client = "0af7651916cd43dd8448eb211c80319c", "b7ad6b7169203331"
 	req, err := http.NewRequestWithContext(t.Context(), http.MethodPost, ebb.API()+"/api/orders",

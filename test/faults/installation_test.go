@@ -189,6 +189,12 @@ func (in *installation) startRegistry() {
 	in.ebb.Setenv("EBB_REGISTRY_URL=" + url)
 }
 
+// withoutRegistry makes a new installation write JSON events, and takes its registry away. Call it before start.
+func withoutRegistry(in *installation) {
+	in.own.cluster.Exec(in.own.database, "UPDATE ebb.event_format SET name = 'json'") // the tables were copied from a template
+	in.ebb.Setenv("EBB_REGISTRY_URL=")
+}
+
 // start sets Ebb up and starts its services.
 func (in *installation) start() {
 	in.install()

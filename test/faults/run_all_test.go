@@ -103,8 +103,10 @@ func TestRunAll_ReplicasRecover(t *testing.T) { testRecoveries(t, 2) }
 // A single replica has no peer that could run the recovery or keep the slot.
 func TestRunAll_SingleReplicaRecovers(t *testing.T) { testRecoveries(t, 1) }
 
-func testRecoveries(t *testing.T, replicas int) {
-	o := startReplicas(t, replicas, unattended, lengthenTimeouts)
+func TestRunAll_RecoversWithoutRegistry(t *testing.T) { testRecoveries(t, 1, withoutRegistry) }
+
+func testRecoveries(t *testing.T, replicas int, prepare ...func(*installation)) {
+	o := startReplicas(t, replicas, unattended, append(prepare, lengthenTimeouts)...)
 	started := pids(o.services)
 	o.requireReplicaRejectsCopy()
 
@@ -227,7 +229,7 @@ func (in *installation) startDuringOutage(process *harness.Process, env ...strin
 	process.WaitLine("msg=listening ops=")
 	in.waitFor("the replica does not report the outage", func() string {
 		objection := probe(process.Ops(), "/readyz")
-		if strings.Contains(objection, "schema registry") {
+		if strings.Contains(objection, "database identity") {
 			return ""
 		}
 		return "/readyz returns: " + objection

@@ -26,6 +26,9 @@ const smallPools = "EBB_POOL_SIZE=4"
 // DefaultPools is a setting that gives each service the pool size that it has in production.
 const DefaultPools = "EBB_POOL_SIZE=0"
 
+// JSONEvents is a setting that makes a new installation write JSON events, so that it needs no registry.
+const JSONEvents = "EBB_EVENT_FORMAT=json"
+
 // Installation runs the commands and services of one installation, all with the same settings.
 //
 // [Start] and [StartInfra] return an installation together with its servers. Use [NewInstallation]
@@ -51,14 +54,22 @@ func NewInstallation(t testing.TB, env ...string) *Installation {
 }
 
 // StartKafka starts a broker and a registry, and returns the settings that locate them.
-func StartKafka(t testing.TB) (env []string) {
+func StartKafka(t testing.TB) (env []string) { return []string{StartBroker(t), StartRegistry(t)} }
+
+// StartBroker starts a broker, and returns the setting that locates it. With [JSONEvents], an installation needs no more.
+func StartBroker(t testing.TB) (setting string) {
 	broker, err := kafkaserver.StartBroker(kafkaserver.BrokerConfig{DataDir: t.TempDir(), Sync: true})
 	require.NoError(t, err)
 	t.Cleanup(func() { _ = broker.Close() })
+	return "EBB_BROKERS=" + broker.Addr()
+}
+
+// StartRegistry starts a schema registry, and returns the setting that locates it.
+func StartRegistry(t testing.TB) (setting string) {
 	registry, err := kafkaserver.StartRegistry(kafkaserver.RegistryConfig{Path: filepath.Join(t.TempDir(), "schemas")})
 	require.NoError(t, err)
 	t.Cleanup(func() { _ = registry.Close() })
-	return []string{"EBB_BROKERS=" + broker.Addr(), "EBB_REGISTRY_URL=" + registry.URL()}
+	return "EBB_REGISTRY_URL=" + registry.URL()
 }
 
 // Setenv adds NAME=value settings. Services that were created earlier do not get them.

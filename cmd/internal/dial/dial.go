@@ -163,8 +163,8 @@ func (NoEncoder) Encode(context.Context, schemas.Event) ([]byte, error) {
 	return nil, errors.New("this command cannot publish events")
 }
 
-// Session opens a session and loads the schemas. It fails if the database or the registry is
-// unavailable.
+// Session opens a session and loads its encoder. It fails if the database is unavailable, or lacks
+// the schemas of a registry that is.
 func (d Dialer) Session(ctx context.Context, conns int32) (*service.Session, error) {
 	pool, err := d.Pool(ctx, 1)
 	if err != nil {
@@ -177,7 +177,7 @@ func (d Dialer) Session(ctx context.Context, conns int32) (*service.Session, err
 	}
 	bounded, cancel := context.WithTimeout(ctx, Timeout)
 	defer cancel()
-	if err := s.Registry.Warm(bounded); err != nil {
+	if err := s.Encoder.Load(bounded); err != nil {
 		s.Close()
 		return nil, d.RegistryError(err)
 	}

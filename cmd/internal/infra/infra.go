@@ -22,6 +22,7 @@ import (
 	"github.com/ebbline/ebb/internal/recovery"
 	"github.com/ebbline/ebb/internal/recovery/republish"
 	"github.com/ebbline/ebb/internal/sources"
+	"github.com/ebbline/ebb/internal/store/sagastore"
 	"github.com/ebbline/ebb/internal/store/service"
 	"github.com/ebbline/ebb/schemas"
 )
@@ -40,7 +41,9 @@ type Config struct {
 	Fresh     bool   // delete existing data first
 	DevSQL    string // path of an optional script to run in the embedded database
 	Namespace names.Namespace
-	Logger    *slog.Logger
+	// EventFormat is the setting that [setup.Migrate] takes.
+	EventFormat schemas.Format
+	Logger      *slog.Logger
 	// OnFetch is called before PostgreSQL is downloaded.
 	OnFetch func(version string)
 }
@@ -127,10 +130,11 @@ func (s *Servers) start(ctx context.Context, cfg Config) (err error) {
 
 // setUp creates the tables, slot, topics and schemas if they do not exist.
 func (s *Servers) setUp(ctx context.Context, cfg Config, partitions int32) error {
-	if _, err := setup.Migrate(ctx, s.RunFile.DSN, cfg.Namespace, cfg.Slot); err != nil {
+	if _, err := setup.Migrate(ctx, s.RunFile.DSN, cfg.Namespace, cfg.Slot, cfg.EventFormat); err != nil {
 		return err
 	}
-	if err := s.loadSources(ctx); err != nil {
+	format, err := s.readDatabase(ctx)
+	if err != nil {
 		return err
 	}
 	if err := s.runDevSQL(ctx, cfg); err != nil {
@@ -150,6 +154,9 @@ func (s *Servers) setUp(ctx context.Context, cfg Config, partitions int32) error
 	if err := recovery.Rewind(ctx, env, cfg.Sync); err != nil {
 		return err
 	}
+	if format == schemas.JSON {
+		return nil // the registry is left to the sources
+	}
 	client, err := schemas.NewClient(schemas.ClientConfig{URLs: s.RunFile.Registry, Namespace: cfg.Namespace, Logger: cfg.Logger})
 	if err != nil {
 		return err
@@ -159,14 +166,18 @@ func (s *Servers) setUp(ctx context.Context, cfg Config, partitions int32) error
 	return err
 }
 
-func (s *Servers) loadSources(ctx context.Context) error {
+// readDatabase sets Sources, and returns the event format.
+func (s *Servers) readDatabase(ctx context.Context) (schemas.Format, error) {
 	conn, err := pgsession.Connect(ctx, s.RunFile.DSN, "ebb-infra")
 	if err != nil {
-		return err
+		return "", err
 	}
 	defer conn.Close(context.WithoutCancel(ctx))
 	s.Sources, err = sources.Load(ctx, conn)
-	return err
+	if err != nil {
+		return "", err
+	}
+	return sagastore.ReadEventFormat(ctx, conn)
 }
 
 // maxDevSQLBytes leaves room for a script that also loads sample data.

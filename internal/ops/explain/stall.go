@@ -68,7 +68,7 @@ func (q *Queue) classify() (kind StallKind, since time.Time, fix suggest.Fix) {
 	case q.IsRemovedWithoutHandler(): // an outage cannot end without another attempt
 		return Unattended, q.Since, q.removedHandlerAdvice()
 	case q.Outage != nil && q.Outage.Failure.Code == saga.ReasonUnreadableEvent:
-		const note = "start the schema registry, or register the schema; calls resume automatically"
+		const note = "start the schema registry, set `EBB_REGISTRY_URL` or register the schema; calls resume automatically"
 		return Blocked, q.Outage.Since, suggest.Fix{Note: note}
 	case q.Outage != nil && q.Outage.NeedsOperator():
 		return Misconfigured, q.Outage.Since, suggest.Fix{Note: q.suggestedFix()}

@@ -15,6 +15,7 @@ import (
 	"github.com/ebbline/ebb/internal/cdc"
 	"github.com/ebbline/ebb/internal/kafka/auth"
 	"github.com/ebbline/ebb/internal/ops/inspect"
+	"github.com/ebbline/ebb/internal/store/sagastore"
 	"github.com/ebbline/ebb/internal/wording/suggest"
 	"github.com/ebbline/ebb/schemas"
 )
@@ -243,26 +244,40 @@ func (p *probe) reportExpiring(ctx context.Context, topic string, before int64, 
 	return nil
 }
 
+var startRegistry = suggest.Fix{Note: "start the schema registry, or correct `--registry` or `EBB_REGISTRY_URL`"}
+
 func checkSchemas(ctx context.Context, p *probe) error {
+	format, err := sagastore.ReadEventFormat(ctx, p.Pool)
+	if err != nil {
+		return err
+	}
 	if len(p.Registry.URLs) == 0 {
+		// Only a source can need the registry of a JSON installation, and the monitor then has its URL.
+		if _, isMonitored := p.monitorResult(check{name: p.result.Check}); format == schemas.JSON && !isMonitored {
+			return nil
+		}
 		return unconfigured("no schema registry is configured (--registry)")
 	}
 	cfg := p.Registry
 	cfg.Timeout = connectTimeout
-	cfg.CacheFile = "" // it would hide an outage
 	registry, err := schemas.NewClient(cfg)
 	if err != nil {
 		return err
 	}
 	defer registry.Close()
+	if format == schemas.JSON { // the registry is only for sources
+		if err := registry.Ping(ctx); err != nil {
+			p.fail(RegistryUnreachable, startRegistry, "%s", oneLine(err))
+		}
+		return nil
+	}
 	err = registry.Warm(ctx)
 	if _, missing := errors.AsType[*schemas.NotRegisteredError](err); missing {
 		p.fail(RegistrySchemas, suggest.Run(suggest.Migrate()), "schemas are missing, so events cannot be published: %s", oneLine(err))
 		return nil
 	}
 	if err != nil {
-		fix := suggest.Fix{Note: "start the schema registry, or correct `--registry` or `EBB_REGISTRY_URL`"}
-		p.fail(RegistryUnreachable, fix, "%s", oneLine(err))
+		p.fail(RegistryUnreachable, startRegistry, "%s", oneLine(err))
 		return nil
 	}
 	err = registry.Check(ctx)

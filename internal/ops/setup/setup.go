@@ -18,8 +18,8 @@ import (
 )
 
 // Migrate migrates Ebb's database and sets up change data capture for its outbox. Sources are left
-// to package provision.
-func Migrate(ctx context.Context, dsn string, ns names.Namespace, slot string) (d cdc.Result, err error) {
+// to package provision. For wanted, see [EventFormat].
+func Migrate(ctx context.Context, dsn string, ns names.Namespace, slot string, wanted schemas.Format) (d cdc.Result, err error) {
 	conn, err := pgsession.Connect(ctx, dsn, "ebb-migrate")
 	if err != nil {
 		return d, err
@@ -31,7 +31,11 @@ func Migrate(ctx context.Context, dsn string, ns names.Namespace, slot string) (
 	if err := dbidentity.CheckNamespace(ctx, conn, ns); err != nil {
 		return d, err
 	}
-	if err := sagastore.Schema(ns).Up(ctx, dsn); err != nil {
+	format, err := EventFormat(ctx, conn, wanted)
+	if err != nil {
+		return d, err
+	}
+	if err := sagastore.SchemaWithFormat(ns, format).Up(ctx, dsn); err != nil {
 		return d, err
 	}
 	// A rollback that goes too far must fail before it replaces the services.

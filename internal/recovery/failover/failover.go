@@ -170,7 +170,7 @@ func (r *Recoverer) withRecovery(ctx context.Context, f func(recovery.Config) er
 		return err
 	}
 	defer s.Close()
-	if err := s.Registry.Warm(ctx); err != nil {
+	if err := s.Encoder.Load(ctx); err != nil {
 		return err
 	}
 	set, err := sources.Load(ctx, s.Pool)

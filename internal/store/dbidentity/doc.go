@@ -5,8 +5,8 @@
 //
 //   - ebb.database_identities holds the identity number, token, server (system identifier and
 //     timeline), topic ID and the addresses of the services. It is restored with the database.
-//   - ebb.database-identity holds the number, token and server, and a copy of ebb.key_secret. It is
-//     a compacted topic, so it is never restored with the database.
+//   - ebb.database-identity holds the number, token and server, and copies of ebb.key_secret and
+//     ebb.event_format. It is a compacted topic, so it is never restored with the database.
 //   - ebb.namespace holds the namespace of the topics and groups, which never changes.
 //   - ebb.offsets holds the offsets up to which each consumer group has stored its records. They
 //     are never lower than the offsets committed to Kafka.

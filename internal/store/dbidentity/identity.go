@@ -100,6 +100,21 @@ func ReadIdentity(ctx context.Context, db pgsession.Database) (*Identity, error)
 	return &id, nil
 }
 
+// IsUsed reports whether a service or a recovery has ever used the database, which need not be migrated.
+func IsUsed(ctx context.Context, db pgsession.Database) (used bool, err error) {
+	missing, err := pgsession.MissingTables(ctx, db, []string{"ebb.database_identities"})
+	if err != nil {
+		return false, err
+	}
+	if len(missing) > 0 {
+		return false, nil
+	}
+	if err := db.QueryRow(ctx, "SELECT EXISTS (SELECT FROM ebb.database_identities)").Scan(&used); err != nil {
+		return false, fmt.Errorf("read ebb.database_identities: %w", err)
+	}
+	return used, nil
+}
+
 // LastRestore returns the start of the latest recovery from a possible loss of commits, or zero if there was none.
 func LastRestore(ctx context.Context, db pgsession.Database) (time.Time, error) {
 	var started zeronull.Timestamptz

@@ -1,25 +1,44 @@
 package dbidentity
 
 import (
+	"cmp"
 	"context"
 	"slices"
 
 	"github.com/ebbline/ebb/internal/wording/suggest"
+	"github.com/ebbline/ebb/schemas"
 )
 
 // Owner returns the address of the database that owns Kafka, or [suggest.NoOwner]. That is the address at which the
 // database was first used or last recovered. It reads only Kafka.
 func Owner(ctx context.Context, cfg Config) (string, error) {
-	c, err := New(cfg)
-	if err != nil {
-		return "", err
-	}
-	defer c.Close()
-	latest, _, err := c.readKafka(ctx)
+	latest, err := readLatest(ctx, cfg)
 	if err != nil {
 		return "", err
 	}
 	return ownerOf(latest), nil
+}
+
+// OwnerFormat returns the event format of the database that owns Kafka, or "" if none does. It reads only Kafka.
+func OwnerFormat(ctx context.Context, cfg Config) (schemas.Format, error) {
+	latest, err := readLatest(ctx, cfg)
+	if err != nil {
+		return "", err
+	}
+	if latest == nil {
+		return "", nil
+	}
+	return cmp.Or(latest.EventFormat, schemas.Avro), nil
+}
+
+func readLatest(ctx context.Context, cfg Config) (*identityRecord, error) {
+	c, err := New(cfg)
+	if err != nil {
+		return nil, err
+	}
+	defer c.Close()
+	latest, _, err := c.readKafka(ctx)
+	return latest, err
 }
 
 func ownerOf(latest *identityRecord) string {

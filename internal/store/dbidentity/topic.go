@@ -13,6 +13,7 @@ import (
 	"github.com/ebbline/ebb/internal/process/pgsession"
 	"github.com/ebbline/ebb/internal/process/sleep"
 	"github.com/ebbline/ebb/internal/store/sagastore"
+	"github.com/ebbline/ebb/schemas"
 )
 
 // identityPrefix starts the key of an identity's record. The token follows, so that compaction keeps every identity.
@@ -32,6 +33,8 @@ type identityRecord struct {
 	Automatic bool `json:"automatic,omitempty"`
 	// KeySecret lets a recovery derive the same idempotency keys after the database is lost.
 	KeySecret []byte `json:"keySecret"`
+	// EventFormat lets a recovery keep the format after the database is lost. If it is missing, the format is Avro.
+	EventFormat schemas.Format `json:"eventFormat,omitempty"`
 }
 
 // kafka reads and writes the identity in Kafka.
@@ -90,15 +93,19 @@ func latestOf(published []identityRecord) *identityRecord {
 	return out
 }
 
-// publish writes id to the topic, with the key secret of db.
+// publish writes id to the topic, with the key secret and the event format of db.
 func (k *kafka) publish(ctx context.Context, db pgsession.Database, id Identity, address string) error {
 	secret, err := sagastore.ReadKeySecret(ctx, db)
 	if err != nil {
 		return err
 	}
+	format, err := sagastore.ReadEventFormat(ctx, db)
+	if err != nil {
+		return err
+	}
 	_, err = k.write(ctx, identityPrefix+id.Token.String(), identityRecord{
 		Number: id.Number, Token: id.Token, Installation: id.Installation, SystemID: id.Server.SystemID, Timeline: id.Server.Timeline,
-		At: time.Now().UTC(), Address: address, Automatic: id.Automatic, KeySecret: secret[:],
+		At: time.Now().UTC(), Address: address, Automatic: id.Automatic, KeySecret: secret[:], EventFormat: format,
 	})
 	return err
 }

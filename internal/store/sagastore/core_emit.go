@@ -30,9 +30,12 @@ type callData struct {
 // replaced by its hash and remains available in ebb.calls.
 const maxEventBody = 64 << 10
 
-// maxEventUndo is the maximum size of an undo request in a step event. It leaves room for the other two bodies, and 16 KiB for
-// the rest. A rebuilt saga store needs the request to compensate, so a larger one is published in a checkpoint.
-const maxEventUndo = outbox.MaxPayload - 2*maxEventBody - 16<<10
+// maxEventBodies is the room for the three bodies of a step event. JSON has them in base64, and 32 KiB are left for the rest.
+const maxEventBodies = (outbox.MaxPayload - 32<<10) / 4 * 3
+
+// maxEventUndo is the maximum size of an undo request in a step event. A rebuilt saga store needs the request to compensate,
+// so a larger one is published in a checkpoint.
+const maxEventUndo = maxEventBodies - 2*maxEventBody
 
 // event returns the outbox row for an emission. It is keyed by aggregate ID so that consumers read
 // the events in order.

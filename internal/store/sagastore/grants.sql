@@ -39,8 +39,8 @@ BEGIN
 	FOR role_name, privilege IN SELECT rolname, granted FROM pg_roles JOIN (VALUES
 		-- Every service verifies its database, and sends heartbeats.
 		(everyone, 'USAGE ON SCHEMA ebb'),
-		(everyone, 'SELECT ON ebb.database_identities, ebb.destinations, ebb.excluded_rows, ebb.gaps, ebb.namespace, ebb.offsets,
-			ebb.outbox, ebb.sources, ebb.streams, ebb.verified_topics'),
+		(everyone, 'SELECT ON ebb.database_identities, ebb.destinations, ebb.event_format, ebb.excluded_rows, ebb.gaps, ebb.namespace,
+			ebb.offsets, ebb.outbox, ebb.sources, ebb.streams, ebb.verified_topics'),
 		(everyone, 'UPDATE (addresses) ON ebb.database_identities'),
 		(everyone, 'SELECT, INSERT, UPDATE, DELETE ON ebb.services'),
 		(engine,   'INSERT (token, system_id, timeline, kafka, oids, reason, finished_at) ON ebb.database_identities'),
@@ -53,6 +53,7 @@ BEGIN
 		(engine,   'SELECT, INSERT ON ebb.calls, ebb.events, ebb.outbox, ebb.requests'),
 		(engine,   'SELECT, INSERT, UPDATE ON ebb.cancel_markers, ebb.cancels, ebb.compensation_holds, ebb.dead_letters,
 			ebb.held_events, ebb.offsets, ebb.sagas, ebb.steps'),
+		(engine,   'SELECT, INSERT, UPDATE, DELETE ON ebb.schemas'),
 		(engine,   'UPDATE (ignored, ignored_at) ON ebb.retention'),
 		(engine,   'UPDATE (unique_hash, is_create) ON ebb.events'), -- for creates that prove to be repeats or extra creates
 		(pipeline, 'UPDATE (payload, body, encrypted, schema_id, amount, currency, customer, search) ON ebb.events'), -- if decoded later

@@ -17,6 +17,9 @@ import (
 // build their Go handlers themselves.
 const Release = "0.3"
 
+// jsonRelease is how a database with JSON events lists the builds of 0.3 that can write them. See migration 11.
+const jsonRelease = Release + " with JSON events"
+
 // ReleaseError reports that a database does not support [Release].
 type ReleaseError struct {
 	// Supported lists the minor releases that may use the database, oldest first. It is not empty.
@@ -62,7 +65,7 @@ func CheckRelease(ctx context.Context, db pgsession.Database) error {
 	if err != nil {
 		return fmt.Errorf("read the supported releases: %w", err)
 	}
-	if !slices.Contains(supported, Release) {
+	if !slices.Contains(supported, Release) && !slices.Contains(supported, jsonRelease) {
 		return &ReleaseError{Supported: supported}
 	}
 	return nil

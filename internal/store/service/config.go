@@ -33,7 +33,8 @@ type Config struct {
 	// DSNSource names the flag or variable that DSN came from, for error messages.
 	DSNSource string
 	Brokers   []string
-	Registry  []string
+	// Registry is optional if the installation writes JSON.
+	Registry []string
 	// Namespace qualifies topics, groups and subjects. It must be that of the database.
 	Namespace names.Namespace
 	// Slot is the replication slot of the database. The default is that of the namespace.
@@ -42,8 +43,6 @@ type Config struct {
 	EmbeddedKafka, EmbeddedRegistry bool
 	// EmbeddedPostgres is that of [process.Env].
 	EmbeddedPostgres bool
-	// SchemaFile optionally caches schemas, so that the process can start without the registry.
-	SchemaFile string
 	// App is the PostgreSQL application_name. The default is "ebb".
 	App string
 	// PoolSize is the maximum number of pooled connections, at least MinPoolSize. Zero selects the
@@ -81,12 +80,17 @@ func (c Config) PoolConfig(conns int32) (*pgxpool.Config, error) {
 	return cfg, nil
 }
 
-// RegistryClient returns a schema registry client. It does not connect.
-func (c Config) RegistryClient() (*schemas.Client, error) {
+// RegistryClient returns a schema registry client, or nil if no registry is configured. It does not connect. The client keeps
+// its schemas in Ebb's database, unless pool is nil.
+func (c Config) RegistryClient(pool *pgxpool.Pool) (*schemas.Client, error) {
+	if len(c.Registry) == 0 {
+		return nil, nil
+	}
 	cfg, err := c.RegistryConfig()
 	if err != nil {
 		return nil, err
 	}
+	cfg.Cache = sagastore.SchemaCache(pool)
 	return schemas.NewClient(cfg)
 }
 
@@ -101,7 +105,6 @@ func (c Config) RegistryConfig() (schemas.ClientConfig, error) {
 		}
 	}
 	cfg.Namespace = c.Namespace
-	cfg.CacheFile = c.SchemaFile
 	cfg.Logger = c.Logger
 	return cfg, nil
 }

@@ -80,13 +80,16 @@ func (v Service) runSession(ctx context.Context, conns int32, setup Setup, g *li
 	if err := s.preflight(ctx); err != nil {
 		return err
 	}
+	if err := v.CheckRegistry(ctx, s.Pool); err != nil {
+		return err
+	}
 	if err := s.Admit(ctx); err != nil {
 		return err
 	}
 	AddIdentityCheck(g, ops, s.Guard)
 	ops.Check("postgres", s.Writable)
-	ops.Check("schema registry", s.Schemas.current)
-	g.Add("schemas", s.Schemas.actor)
+	ops.Check("schemas", s.Encoder.current)
+	g.Add("schemas", s.Encoder.run)
 	if err := setup(g, ops, s); err != nil {
 		return err
 	}

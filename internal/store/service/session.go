@@ -25,11 +25,12 @@ import (
 type Session struct {
 	process.Env
 	// Service is the name of the long-running service that has opened the session, or "".
-	Service  string
-	Registry *schemas.Client
-	Codec    *schemas.Codec
-	Store    *sagastore.Store
-	Schemas  *SchemaWaiter
+	Service string
+	// Codec decodes records. Without a registry, it decodes only JSON.
+	Codec *schemas.Codec
+	Store *sagastore.Store
+	// Encoder encodes the events of Store.
+	Encoder *Encoder
 	// Guard verifies that the database matches Kafka. It is nil if no brokers are configured.
 	Guard *dbidentity.Checker
 	// Keyring is the keyring that encrypts stored events and requests.
@@ -39,7 +40,7 @@ type Session struct {
 }
 
 // Open creates a session with at most conns pooled connections. It does not wait for any server, so
-// code that publishes events must wait for Schemas first.
+// code that publishes events must load Encoder first.
 func Open(ctx context.Context, cfg Config, conns int32) (*Session, error) {
 	s := &Session{}
 	if err := s.open(ctx, cfg, conns); err != nil {
@@ -72,18 +73,18 @@ func (s *Session) open(ctx context.Context, cfg Config, conns int32) error {
 		return fmt.Errorf("connect to PostgreSQL: %w", err)
 	}
 	s.OnClose(s.Pool.Close)
-	s.Registry, err = cfg.RegistryClient()
+	registry, err := cfg.RegistryClient(s.Pool)
 	if err != nil {
 		return err
 	}
-	s.OnClose(s.Registry.Close)
+	s.OnClose(registry.Close)
 	s.Keyring, err = keyring.Load(os.LookupEnv)
 	if err != nil {
 		return &ConfigError{err}
 	}
-	s.Codec = schemas.NewCodec(s.Registry)
-	s.Schemas = newSchemaWaiter(s.Registry, s.Logger)
-	s.Store, err = OpenStore(s.Env, s.Codec, s.Keyring)
+	s.Encoder = newEncoder(s.Pool, registry, s.Logger)
+	s.Codec = s.Encoder.codec
+	s.Store, err = OpenStore(s.Env, s.Encoder, s.Keyring)
 	return err
 }
 
@@ -125,9 +126,9 @@ func (s *Session) Admit(ctx context.Context) error {
 	return nil
 }
 
-// Ready wraps run so that it starts once the database is admitted and the schemas are known.
+// Ready wraps run so that it starts once the database is admitted and the encoder is loaded.
 func (s *Session) Ready(run func(ctx context.Context) error) func(ctx context.Context) error {
-	return s.Guard.WhenVerified(lifecycle.After(s.Schemas.known, run))
+	return s.Guard.WhenVerified(lifecycle.After(s.Encoder.loaded, run))
 }
 
 const identityCheck = "database identity"

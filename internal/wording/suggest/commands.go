@@ -310,6 +310,9 @@ func Erase(aggregate string) Command { return command("admin erase", aggregate).
 // Migrate creates or upgrades Ebb's tables, topics and schemas.
 func Migrate() Command { return command("admin migrate") }
 
+// EventFormat sets the format of Ebb's events in a new database.
+func (c Command) EventFormat(format string) Command { return c.withValue("--event-format", format) }
+
 // Start runs a service, given by the name in its heartbeat, until it is interrupted.
 func Start(service string) Command {
 	if name, _, _ := strings.Cut(service, " "); name == "up" || name == "apply" {

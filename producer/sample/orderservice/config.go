@@ -37,7 +37,7 @@ const DSNVariable = "SAMPLE_DSN"
 // service opens its own pool.
 type Config struct {
 	process.Env
-	// Registry locates the schema registry. Its Events field is ignored.
+	// Registry locates the schema registry. Its Events and Cache fields are ignored.
 	Registry schemas.ClientConfig
 }
 
@@ -47,7 +47,12 @@ func Migrate(ctx context.Context, cfg Config) ([]schemas.Registration, error) {
 	if err := postgres.Migrate(ctx, cfg.DSN); err != nil {
 		return nil, err
 	}
-	registry, err := cfg.openRegistry()
+	pool, err := cfg.openPool(ctx, 1, nil)
+	if err != nil {
+		return nil, err
+	}
+	defer pool.Close()
+	registry, err := cfg.openRegistry(pool)
 	if err != nil {
 		return nil, err
 	}
@@ -55,7 +60,10 @@ func Migrate(ctx context.Context, cfg Config) ([]schemas.Registration, error) {
 	return registry.Register(ctx)
 }
 
-func (c Config) openRegistry() (*schemas.Client, error) {
+// openRegistry returns a client that keeps its schemas in the service's database, so that the service can start while
+// the registry is down.
+func (c Config) openRegistry(pool *pgxpool.Pool) (*schemas.Client, error) {
+	c.Registry.Cache = schemas.Cache{Pool: pool, Table: "orders.schemas"}
 	c.Registry.Events = schemas.OrderEvents()
 	return schemas.NewClient(c.Registry)
 }

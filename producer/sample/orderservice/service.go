@@ -57,11 +57,7 @@ type Service struct {
 // New returns a service that is not running yet. It fails if the database rejects the connection or
 // needs a migration. An unreachable database is not an error, because the service waits for it.
 func New(ctx context.Context, cfg Config, opts Options) (*Service, error) {
-	registry, err := cfg.openRegistry()
-	if err != nil {
-		return nil, err
-	}
-	s := &Service{cfg: cfg, opts: opts, registry: registry, codec: schemas.NewCodec(registry), metrics: newMetrics()}
+	s := &Service{cfg: cfg, opts: opts, metrics: newMetrics()}
 	s.schemasErr.Store(&errSchemasNotLoaded)
 	if err := s.open(ctx); err != nil {
 		s.Close()
@@ -75,6 +71,11 @@ func (s *Service) open(ctx context.Context) (err error) {
 	if err != nil {
 		return err
 	}
+	s.registry, err = s.cfg.openRegistry(s.pool)
+	if err != nil {
+		return err
+	}
+	s.codec = schemas.NewCodec(s.registry)
 	s.store = postgres.New(postgres.Config{
 		Pool: s.pool, Encoder: s.codec, CheckWrite: s.checkWrite, OnFinished: s.metrics.observeFinished, Logger: s.cfg.Logger,
 	})

@@ -18,7 +18,7 @@ BEGIN
 		GRANT SELECT, INSERT, UPDATE ON orders.orders TO ebb_producer;
 		GRANT SELECT, INSERT ON orders.outbox TO ebb_producer;
 		GRANT SELECT ON orders.outbox_default TO ebb_producer;
-		GRANT SELECT, INSERT, UPDATE, DELETE ON orders.request_keys TO ebb_producer;
+		GRANT SELECT, INSERT, UPDATE, DELETE ON orders.request_keys, orders.schemas TO ebb_producer;
 		GRANT SELECT, INSERT ON orders.dead_letters TO ebb_producer;
 		GRANT SELECT, UPDATE ON orders.orders_id_seq TO ebb_producer;
 		GRANT EXECUTE ON FUNCTION orders.outbox_make_partitions(int), orders.outbox_delete_before(date) TO ebb_producer;
