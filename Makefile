@@ -204,7 +204,7 @@ compose-recover-test: build ## Test backup, restore and deploy/compose/recover
 	$(COMPOSE_TESTS) -run TestRecover $(COMPOSE_TEST_FLAGS)
 
 .PHONY: compose-one-process-test
-compose-one-process-test: build ## Test the guide to running Ebb as one process, and its Compose override
+compose-one-process-test: build ## Test the guide to running Ebb as one program, and the override all.yml
 	$(COMPOSE_TESTS) -run TestOneProcess $(COMPOSE_TEST_FLAGS)
 
 .PHONY: compose-secure-test

@@ -1,5 +1,5 @@
-// Package deploy holds the deployment files that `ebb init` copies to a project. The repository's own
-// stack uses the same files, and adds the sample to them.
+// Package deploy holds the deployment files that `ebb init --separate` and `--chart` copy to a project. The
+// repository's own stack uses the same files, and adds the sample to them.
 //
 // This package is not a supported API, and can change in any release.
 package deploy
@@ -9,8 +9,12 @@ import "embed"
 const (
 	// Dir is the directory of [Files], in this repository and in a project.
 	Dir = "deploy"
-	// ComposeFile is the path of the Compose stack's definition, relative to a project.
+	// ComposeFile is the path of the separate services' definition, relative to a project.
 	ComposeFile = Dir + "/compose/ebb.yml"
+	// Script is the path of the script that deploys a project's Compose stack.
+	Script = Dir + "/compose/deploy"
+	// StackLabel marks the containers of a project's Compose stack.
+	StackLabel = "dev.ebb.stack"
 	// ChartDir is the chart's directory within [Chart]. A project has the chart at its root instead,
 	// because a chart can read only the files below its own directory.
 	ChartDir = "chart"

@@ -103,7 +103,7 @@ func TestCheck_ExitCodes(t *testing.T) {
 func TestDestinationAdd_WritesTestedFiles(t *testing.T) {
 	testkit.Slow(t)
 	t.Chdir(t.TempDir())
-	requireExit(t, exitOK, "init", ".", "--example")
+	requireExit(t, exitOK, "init", ".", "--example", "--schemas")
 	requireExit(t, exitOK, "check")
 	list, _ := requireExit(t, exitOK, "destination", "add")
 	require.Contains(t, list, "\nstripe-capture ")

@@ -3,6 +3,7 @@ package main
 import (
 	"fmt"
 	"io"
+	"os"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -16,22 +17,39 @@ type initCmd struct {
 	Dir     string `arg:"" help:"Directory of the project. Existing files are never overwritten."`
 	Example bool   `help:"Add an example source, destination and flow to try with ebb up and ebb test."`
 	handlerFlags
+	Separate bool   `help:"Deploy Ebb's services in separate containers, with Debezium and a schema registry."`
+	Chart    bool   `help:"Add the Helm chart. In a new project, this implies --separate."`
+	Schemas  bool   `help:"Add the JSON Schemas with which editors complete and validate your files."`
+	Clone    string `help:"Clone of Ebb to build against. Defaults to this binary's published version, or its own clone." placeholder:"DIR" nonempty:""`
 }
 
 func (initCmd) Help() string {
-	return `Creates the directories for your sources, destinations and secrets, and the files that deploy them with Docker Compose or
-Kubernetes. In an existing project, it writes only the missing files. It always closes secrets/ to everyone but you and
-Ebb's containers.
+	return `Creates the directories for your sources, destinations and secrets, and the files that deploy them as one program beside
+PostgreSQL and Kafka: a Dockerfile, a Compose file, generated passwords, and a user with a generated token. A new project
+needs an empty directory. See docs/guides/one-process.md.
+
+In an existing project, it keeps the layout, and writes only the missing files. It always closes secrets/ to everyone but
+you and Ebb's containers.
 
 Examples:
 
   ebb init shop
   ebb init trial --example
-  ebb init . --handler payments`
+  ebb init . --handler payments
+  ebb init shop --separate`
 }
 
 func (c *initCmd) Run(e *env) error {
-	handler, err := c.describeHandler(c.Dir, c.Example)
+	layout, err := project.ChooseLayout(c.Dir, project.Layout{Separate: c.Separate, Chart: c.Chart, Schemas: c.Schemas})
+	if err != nil {
+		return err
+	}
+	module, err := findModule(c.Clone)
+	if err != nil {
+		return err
+	}
+	opts := project.InitOptions{Layout: layout, Module: module, Image: image(), Example: c.Example, Handler: c.Handler}
+	handler, err := c.describeHandler(c.Dir, opts)
 	if err != nil {
 		return err
 	}
@@ -42,7 +60,7 @@ func (c *initCmd) Run(e *env) error {
 			return err
 		}
 	}
-	result, err := project.Init(c.Dir, project.InitOptions{Image: image(), Example: c.Example, Handler: c.Handler})
+	result, err := project.Init(c.Dir, opts)
 	if err != nil {
 		return err
 	}
@@ -52,10 +70,10 @@ func (c *initCmd) Run(e *env) error {
 	for _, f := range handlerFiles {
 		result.Written = append(result.Written, f.Path)
 	}
-	return printOne(e, result, func(w io.Writer, result project.Initialized) { c.print(w, result, handler) })
+	return printOne(e, result, func(w io.Writer, result project.Initialized) { c.print(w, result, opts, handler) })
 }
 
-func (c *initCmd) print(w io.Writer, result project.Initialized, handler *project.Handler) {
+func (c *initCmd) print(w io.Writer, result project.Initialized, opts project.InitOptions, handler *project.Handler) {
 	for _, path := range c.summarize(result.Written) {
 		fmt.Fprintf(w, "wrote %s\n", path)
 	}
@@ -66,19 +84,34 @@ func (c *initCmd) print(w io.Writer, result project.Initialized, handler *projec
 		}
 	}
 	printWarnings(w, result.Warnings)
+	deployment := "run `" + deploy.Script + "`"
 	switch {
 	case handler != nil:
-		printHandlerSteps(w, handler, c.Dir)
+		printHandlerSteps(w, handler, c.Dir, result.Written)
 	case c.Example:
 		printNext(w, "", "follow "+filepath.Join(c.Dir, "EXAMPLE.md"))
 	case slices.ContainsFunc(result.Kept, c.isReplacedByUpgrade):
 		printNext(w, "", "to upgrade, delete the kept files in "+deploy.Dir+"/ and "+jsonschema.Dir+"/, and run this command again; "+
-			"then run `deploy/compose/deploy`")
-	case image() == project.LocalImage:
-		printNext(w, "", "run `ebb up` in "+c.Dir+"; with Docker, first run `make image` in Ebb's repository; then run `deploy/compose/deploy`")
+			"then "+deployment)
+	case opts.Layout.Separate && opts.Image == project.LocalImage:
+		printNext(w, "", "run `ebb up` in "+c.Dir+"; with Docker, first run `make image` in Ebb's repository; then "+deployment)
+	case !opts.Layout.Separate && lacksModule(c.Dir, opts):
+		printNext(w, "", "run `ebb up` in "+c.Dir+"; with Docker, first run `ebb init . --clone DIR` with your clone of Ebb; then "+deployment)
 	default:
-		printNext(w, "", "run `ebb up` in "+c.Dir+"; with Docker, run `deploy/compose/deploy` instead")
+		printNext(w, "", "run `ebb up` in "+c.Dir+"; with Docker, "+deployment+" instead")
 	}
+	if token := filepath.Join(c.Dir, project.TokenFile); slices.Contains(result.Written, token) {
+		printNext(w, "", "once it is deployed, sign in to the console as admin, with the token in "+token)
+	}
+}
+
+// lacksModule reports whether new Go code in the project in dir would not know where to get Ebb.
+func lacksModule(dir string, opts project.InitOptions) bool {
+	if opts.Module != (project.Module{}) {
+		return false
+	}
+	_, err := os.Stat(filepath.Join(dir, project.ModuleFile))
+	return opts.Layout.Separate || err != nil
 }
 
 // isReplacedByUpgrade reports whether a path belongs to Ebb's release, and not to the user.

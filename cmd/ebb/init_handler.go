@@ -4,35 +4,34 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"os"
 	"path"
 	"path/filepath"
+	"slices"
 	"strings"
 
 	"github.com/ebbline/ebb/cmd/internal/cmderr"
 	"github.com/ebbline/ebb/cmd/internal/project"
+	"github.com/ebbline/ebb/deploy"
 	"github.com/ebbline/ebb/internal/ops/apply"
 	"github.com/ebbline/ebb/internal/sources"
 )
 
 // handlerFlags are the flags of `ebb init` that add a Go handler.
 type handlerFlags struct {
-	Handler   string   `help:"Add a Go module in handlers/NAME, and the destination that it serves." placeholder:"NAME" nonempty:""`
+	Handler   string   `help:"Add a Go handler in handlers/NAME, and the destination that it serves." placeholder:"NAME" nonempty:""`
 	Aggregate string   `help:"Aggregate type of the handler. Required unless the project has exactly one source." placeholder:"NAME" nonempty:""`
 	On        []string `help:"Event type of the handler. Repeatable. Defaults to the create event." sep:"none" placeholder:"TYPE"`
-	Clone     string   `help:"Clone of Ebb for the handler. Not needed with a release, or a binary from make build." placeholder:"DIR" nonempty:""`
 }
 
-// describeHandler returns the requested handler for the project in dir, or nil if there is none. withExample
-// reports whether the project is about to receive the example source.
-func (f *handlerFlags) describeHandler(dir string, withExample bool) (*project.Handler, error) {
+// describeHandler returns the requested handler for the project in dir, or nil if there is none.
+func (f *handlerFlags) describeHandler(dir string, opts project.InitOptions) (*project.Handler, error) {
 	if f.Handler == "" {
-		if f.Aggregate != "" || len(f.On) > 0 || f.Clone != "" {
-			return nil, cmderr.Usage(errors.New("--aggregate, --on and --clone require --handler"))
+		if f.Aggregate != "" || len(f.On) > 0 {
+			return nil, cmderr.Usage(errors.New("--aggregate and --on require --handler"))
 		}
 		return nil, nil
 	}
-	known, err := readSourcesAfterInit(dir, withExample)
+	known, err := readSourcesAfterInit(dir, opts.Example)
 	needsSources := f.Aggregate == "" || len(f.On) == 0
 	if err != nil && needsSources {
 		return nil, cmderr.Usage(fmt.Errorf("--aggregate and --on are required, because the source files cannot be used: %w", err))
@@ -41,13 +40,12 @@ func (f *handlerFlags) describeHandler(dir string, withExample bool) (*project.H
 	if err != nil {
 		return nil, cmderr.Usage(err)
 	}
-	clone, err := f.findClone()
-	if err != nil {
-		return nil, cmderr.Usage(err)
+	if lacksModule(dir, opts) {
+		return nil, cmderr.Usage(errUnknownModule)
 	}
 	return &project.Handler{
 		Name: f.Handler, Aggregate: aggregate, EventTypes: eventTypes, Source: known[aggregate], OtherHandlers: f.otherHandlers(dir),
-		Clone: clone, Version: release, Image: image(),
+		Layout: opts.Layout, Module: opts.Module, Image: opts.Image,
 	}, nil
 }
 
@@ -103,43 +101,23 @@ func readSourcesAfterInit(dir string, withExample bool) (map[string]*sources.Spe
 	return known, err
 }
 
-// findClone returns the clone of Ebb to build against, or "" if the handler can require this binary's
-// published version.
-func (f *handlerFlags) findClone() (string, error) {
-	if f.Clone != "" {
-		if !project.IsClone(f.Clone) {
-			return "", fmt.Errorf("--clone %s is not a clone of Ebb: it has no go.mod for github.com/ebbline/ebb", f.Clone)
-		}
-		return f.Clone, nil
+// printHandlerSteps prints what is left to do before the handler can run. written lists the new files.
+func printHandlerSteps(w io.Writer, handler *project.Handler, dir string, written []string) {
+	program := filepath.Join(dir, handler.ProgramDir())
+	code := filepath.Join(dir, handler.Dir())
+	printNext(w, "", "run `go mod tidy` in "+program+", and implement Do and Undo in "+filepath.Join(code, "handler.go"))
+	if !slices.Contains(written, filepath.Join(dir, handler.MainFile())) {
+		printNext(w, "", "import the package in the program in "+program+", and add `"+handler.Registration()+"`")
 	}
-	if releaseImage != "" {
-		return "", nil
-	}
-	binary, err := os.Executable()
-	if err != nil {
-		return "", err
-	}
-	binary, err = filepath.EvalSymlinks(binary)
-	if err != nil {
-		return "", err
-	}
-	clone := filepath.Dir(filepath.Dir(binary)) // `make build` writes bin/ebb
-	if !project.IsClone(clone) {
-		return "", errors.New("this build of Ebb is not a published version, so the handler needs its source: pass --clone DIR")
-	}
-	return clone, nil
-}
-
-// printHandlerSteps prints what is left to do before the handler can run.
-func printHandlerSteps(w io.Writer, handler *project.Handler, dir string) {
-	module := handler.Dir()
-	printNext(w, "", "run `go mod tidy` in "+filepath.Join(dir, module)+", and implement Do and Undo in handler.go")
-	printNext(w, "", "run `go test` there; if you have written flows of your own, add the calls of "+handler.Name+" to them")
+	printNext(w, "", "run `go test` in "+code+"; if you have written flows of your own, add the calls of "+handler.Name+" to them")
 	if len(handler.OtherHandlers) > 0 {
 		printNext(w, "", "add "+handler.Name+" to Stubbed in the tests of "+strings.Join(handler.OtherHandlers, ", "))
 	}
-	printNext(w, "", "run `go run .` there while Ebb is running; "+
-		"with Docker Compose, add "+path.Join(module, "compose.yml")+" under `include` in docker-compose.yml instead")
+	deployment := "run `" + deploy.Script + "`"
+	if handler.Layout.Separate {
+		deployment = "add " + path.Join(handler.Dir(), "compose.yml") + " under `include` in docker-compose.yml"
+	}
+	printNext(w, "", "run `go run .` in "+program+" beside `ebb up`; with Docker Compose, "+deployment+" instead")
 	if handler.Source == nil {
 		fmt.Fprintf(w, "warning: `go test` runs no flow yet, because %s has no valid source file; see `ebb check`\n", handler.Aggregate)
 	}

@@ -11,9 +11,13 @@ import (
 	"github.com/ebbline/ebb/test/testkit/flowtest"
 )
 
-// enterWorkspace changes to an empty directory that has a stand-in for a clone of Ebb in "my ebb".
+// enterWorkspace changes to an empty directory that has a stand-in for a clone of Ebb in "my ebb". The
+// binary does not know its own clone.
 func enterWorkspace(t *testing.T) {
 	t.Helper()
+	previous := ownClone
+	ownClone = func() string { return "" }
+	t.Cleanup(func() { ownClone = previous })
 	t.Chdir(t.TempDir())
 	require.NoError(t, os.Mkdir("my ebb", 0o755))
 	require.NoError(t, os.WriteFile("my ebb/go.mod", []byte("module github.com/ebbline/ebb\n"), 0o600))
@@ -26,9 +30,28 @@ func requireFileContains(t *testing.T, path, part string) {
 	require.Contains(t, string(text), part)
 }
 
-func TestInitHandler_ExistingProject(t *testing.T) {
+func TestInitHandler_JoinsTheOneProgram(t *testing.T) {
 	enterWorkspace(t)
-	requireExit(t, exitOK, "init", "shop", "--example")
+	stdout, _ := requireExit(t, exitOK, "init", "shop", "--example", "--clone", "my ebb")
+	require.Contains(t, stdout, "with the token in shop/secrets/admin-token")
+	t.Chdir("shop")
+	stdout, _ = requireExit(t, exitOK, "init", ".", "--handler", "payments")
+	require.NotRegexp(t, "kept|import the package", stdout)
+	requireFileContains(t, "handlers/go.mod", `replace github.com/ebbline/ebb => "../../my ebb"`)
+	requireFileContains(t, "handlers/main.go", `consumers.Add(client, "payments", payments.Handler{})`)
+	requireFileContains(t, "handlers/payments/handler.go", "package payments\n")
+
+	for name, pkg := range map[string]string{"fraud-Check": "fraudcheck", "vendor": "handlervendor", "select": "handlerselect"} {
+		stdout, _ = requireExit(t, exitOK, "init", ".", "--handler", name)
+		require.Contains(t, stdout, "`consumers.Add(client, \""+name+"\", "+pkg+".Handler{})`")
+		requireFileContains(t, "handlers/"+pkg+"/handler.go", "package "+pkg+"\n")
+	}
+	requireExit(t, exitOK, "check")
+}
+
+func TestInitHandler_BesideSeparateServices(t *testing.T) {
+	enterWorkspace(t)
+	requireExit(t, exitOK, "init", "shop", "--example", "--separate")
 	t.Chdir("shop")
 	requireExit(t, exitOK, "init", ".", "--handler", "payments", "--clone", "../my ebb")
 	requireExit(t, exitOK, "check")
@@ -76,7 +99,10 @@ func TestInitHandler_ReleaseNeedsNoClone(t *testing.T) {
 		release = ""
 		releaseImage = ""
 	})
-	requireExit(t, exitOK, "init", "shop", "--handler", "payments", "--aggregate", "order", "--on", "OrderCreated")
+	requireExit(t, exitOK, "init", "program")
+	requireFileContains(t, "program/handlers/go.mod", "require github.com/ebbline/ebb v0.3.0\n")
+
+	requireExit(t, exitOK, "init", "shop", "--separate", "--handler", "payments", "--aggregate", "order", "--on", "OrderCreated")
 	requireFileContains(t, "shop/handlers/payments/go.mod", "require github.com/ebbline/ebb v0.3.0\n")
 	requireFileContains(t, "shop/handlers/payments/Dockerfile", "ARG EBB_IMAGE=registry.example/ebb:v0.3.0\n")
 	requireFileContains(t, "shop/deploy/compose/ebb.yml", "${EBB_IMAGE:-registry.example/ebb:v0.3.0}")
@@ -90,7 +116,7 @@ func TestInitHandler_ReleaseNeedsNoClone(t *testing.T) {
 func TestInitHandler_BadInputWritesNothing(t *testing.T) {
 	enterWorkspace(t)
 	for want, args := range map[string][]string{
-		"require --handler":     {"--clone", "my ebb"},
+		"require --handler":     {"--on", "OrderCreated"},
 		"pass --clone DIR":      {"--handler", "payments", "--aggregate", "order", "--on", "OrderCreated"},
 		"is not a clone of Ebb": {"--handler", "payments", "--aggregate", "order", "--on", "OrderCreated", "--clone", "."},
 		"would be invalid":      {"--handler", "../payments", "--aggregate", "order", "--on", "OrderCreated", "--clone", "my ebb"},

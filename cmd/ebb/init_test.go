@@ -12,10 +12,10 @@ import (
 func TestInit_UpgradesTheDeploymentFiles(t *testing.T) {
 	const script = "deploy/compose/deploy"
 	t.Chdir(t.TempDir())
-	requireExit(t, exitOK, "init", ".")
+	requireExit(t, exitOK, "init", ".", "--separate")
 	require.NoError(t, os.Remove(script))
 	require.NoError(t, os.WriteFile(deploy.ComposeFile, []byte("services: { apply: { command: [apply, --watch] } }\n"), 0o600))
-	require.NoError(t, os.WriteFile("docker-compose.yml", []byte("# edited\n"), 0o600))
+	require.NoError(t, os.WriteFile("docker-compose.yml", []byte("# edited\ninclude: ["+deploy.ComposeFile+"]\n"), 0o600))
 
 	stdout, _ := requireExit(t, exitOK, "init", ".")
 	require.Contains(t, stdout, "kept "+deploy.ComposeFile)
@@ -31,4 +31,16 @@ func TestInit_UpgradesTheDeploymentFiles(t *testing.T) {
 	stack, err := os.ReadFile(deploy.ComposeFile)
 	require.NoError(t, err)
 	require.NotContains(t, string(stack), "--watch")
+}
+
+func TestInit_AsksForTheCloneThatTheImageNeeds(t *testing.T) {
+	enterWorkspace(t)
+	stdout, _ := requireExit(t, exitOK, "init", "shop")
+	require.Contains(t, stdout, "first run `ebb init . --clone DIR`")
+	require.NoFileExists(t, "shop/handlers/go.mod")
+
+	requireExit(t, exitOK, "init", "shop", "--clone", "my ebb")
+	requireFileContains(t, "shop/handlers/go.mod", `=> "../../my ebb"`)
+	stdout, _ = requireExit(t, exitOK, "init", "shop")
+	require.NotContains(t, stdout, "--clone")
 }

@@ -37,7 +37,7 @@ type cli struct {
 
 	Version kong.VersionFlag `help:"Print the version." group:"Global"`
 
-	Init       initCmd       `cmd:"" group:"Setup" help:"Create a project, with its Docker Compose and Kubernetes files."`
+	Init       initCmd       `cmd:"" group:"Setup" help:"Create a project, with the files that deploy it."`
 	Up         upCmd         `cmd:"" group:"Setup" help:"Run Ebb for development, with an embedded database, broker and schema registry."`
 	Check      checkCmd      `cmd:"" group:"Setup" help:"Validate source and destination files and run their test cases, offline."`
 	Test       testCmd       `cmd:"" group:"Setup" help:"Run whole orders through the files, and list how they end if something goes differently."`

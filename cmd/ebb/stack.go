@@ -67,9 +67,17 @@ func execInStack(ctx context.Context, args []string) error {
 		fmt.Fprintf(os.Stderr, "ebb: running in Compose project %s, which sees only this project's files and secrets\n", stack.Name)
 	}
 	if !wantsJSON(args) && command.Command() == "recover" && !parsed.Recover.DryRun {
-		fmt.Fprintln(os.Stderr, "ebb: if the stack's database was restored or Kafka has lost data, run deploy/compose/recover instead")
+		suggestRecoveryScript(dir)
 	}
 	return syscall.Exec(docker, line, os.Environ())
+}
+
+// suggestRecoveryScript points to the script that restarts Kafka Connect and the registry, if the project in dir has those.
+func suggestRecoveryScript(dir string) {
+	const script = "deploy/compose/recover"
+	if _, err := os.Stat(filepath.Join(dir, script)); err == nil {
+		fmt.Fprintln(os.Stderr, "ebb: if the stack's database was restored or Kafka has lost data, run "+script+" instead")
+	}
 }
 
 // findStack returns the running stack of the project in dir, or nil if the command is to look for `ebb up`.

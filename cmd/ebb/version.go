@@ -16,7 +16,7 @@ var (
 	releaseImage = ""
 )
 
-// image returns the container image that a new project uses: the published one, or else the one that
+// image returns the container image that a project's separate services use: the published one, or else the one that
 // `make image` builds.
 func image() string { return cmp.Or(releaseImage, project.LocalImage) }
 

@@ -1,4 +1,4 @@
-# Ebb's Helm chart; see docs/guides/kubernetes.md. `ebb init` copies it to the root of a project, because a chart can
+# Ebb's Helm chart; see docs/guides/kubernetes.md. `ebb init --chart` copies it to the root of a project, because a chart can
 # read only the files below its own directory.
 apiVersion: v2
 name: ebb

@@ -1,4 +1,4 @@
-# Runs Ebb as one process, the service `all`, without Kafka Connect. See docs/guides/one-process.md.
+# Runs Ebb as one process, the service `all`, without Kafka Connect. See docs/guides/deploy.md.
 #
 #   COMPOSE_FILE=docker-compose.yml:deploy/compose/all.yml deploy/compose/deploy
 #

@@ -14,7 +14,7 @@ import "embed"
 //go:embed *.json
 var Files embed.FS
 
-// Dir is the directory of the schemas in this repository, and in a project that `ebb init` creates.
+// Dir is the directory of the schemas in this repository, and in a project from `ebb init --schemas`.
 const Dir = "schemas/jsonschema"
 
 // Modeline returns the comment that selects a schema for a YAML file in a top-level directory of a

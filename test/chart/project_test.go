@@ -24,13 +24,13 @@ import (
 // everything turns on every optional part of the chart.
 const everything = "--values=values.everything.yaml"
 
-// project is a directory from `ebb init --example`.
+// project is a directory from `ebb init --chart --example`.
 type project struct{ dir string }
 
 func newProject(t *testing.T) project {
 	t.Helper()
 	p := project{dir: t.TempDir()}
-	p.ebb(t, "init", ".", "--example")
+	p.ebb(t, "init", ".", "--chart", "--example")
 	p.write(t, "values.everything.yaml", read(t, "testdata/everything.yaml"))
 	return p
 }

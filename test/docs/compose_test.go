@@ -125,3 +125,20 @@ func TestCompose_OnlyTheSampleWatchesFiles(t *testing.T) {
 		}
 	}
 }
+
+// Both layouts use the same volumes, so that a project can move from one to the other.
+func TestCompose_OneProgramHasTheSameServers(t *testing.T) {
+	t.Parallel()
+	program := composeServices(t, "cmd/internal/project/template/program/docker-compose.yml")
+	separate := composeServices(t, "deploy/compose/ebb.yml")
+	for _, name := range []string{"postgres", "kafka"} {
+		require.Contains(t, separate[name].Image, ":-"+program[name].Image+"}")
+		require.Equal(t, separate[name].Command, program[name].Command)
+		require.Contains(t, separate[name].Volumes, program[name].Volumes[len(program[name].Volumes)-1])
+	}
+	for name, value := range separate["kafka"].Environment.(map[string]any) {
+		if !strings.Contains(name, "LISTENER") { // only the separate services publish Kafka's port
+			require.Equal(t, value, program["kafka"].Environment.(map[string]any)[name], name)
+		}
+	}
+}

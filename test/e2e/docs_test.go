@@ -78,9 +78,9 @@ func TestDocs_GoConsumer(t *testing.T) {
 	sh := newReader(t)
 	sh.Replace = []string{"--clone ./ebb", "--clone '" + clone + "'"}
 	sh.Follow("../../docs/guides/go-consumer.md")
-	sh.Run("cd handlers/invoices")
+	sh.Run("cd handlers")
 	sh.Run("go mod tidy -diff")
-	sh.Run("go vet .")
+	sh.Run("go vet ./...")
 }
 
 func TestDocs_WholeOrder(t *testing.T) {
@@ -124,14 +124,14 @@ func TestInit_UnimplementedHandlerWaits(t *testing.T) {
 	sh := newReader(t)
 	sh.Run("ebb init shop --example --handler payments --clone '" + clone + "' && cd shop")
 	sh.Run("ebb test") // the example's flow includes the handler, and does not run it
-	sh.Run("cd handlers/payments && go mod tidy && go test -vet=off . && go build -o handler . && cd ../..")
-	sh.Run("go vet -C handlers/payments .")
+	sh.Run("cd handlers && go mod tidy && go test -vet=off ./... && go build -o program . && cd ..")
+	sh.Run("go vet -C handlers ./...")
 	// The first module that imports Ebb has to compile and analyze it, which can take over five minutes beside the
 	// other tests. They have not started yet, and TestDocs_GoConsumer will find the results in the build cache.
 	t.Parallel()
 	sh.Start("ebb up")
 	sh.Await("ebb destination list", "…\npayments …\n…")
-	sh.Start("handlers/payments/handler")
+	sh.Start("handlers/program")
 	sh.Run(`psql "$(grep -m1 -o 'postgres:[^"]*' .ebb/run.json)" -c "INSERT INTO public.example_outbox (aggregate_id, event_type, payload)
 		VALUES ('1', 'example.created', '{}')"`)
 	sh.Await("ebb saga show example/1", "…\n…Do is not implemented…\n…")

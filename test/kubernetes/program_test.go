@@ -66,7 +66,7 @@ func newAgencyProject(t *testing.T) *project {
 	p := &project{shell: newShell(t)}
 	p.run(t, "cp -r '"+example+"' travel")
 	p.dir = filepath.Join(p.dir, "travel")
-	p.run(t, "ebb init .")
+	p.run(t, "ebb init . --chart")
 	p.run(t, shopSQL+`"$(cat sources/dev.sql)"`)
 	p.run(t, ebbSQL+`"CREATE DATABASE travel OWNER ebb"`)
 	p.write(t, "../production/database.env", strings.ReplaceAll(inCluster(guide(t, "Create the Secrets", 3)[0]), "/ebb?", "/travel?"))

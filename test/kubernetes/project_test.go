@@ -25,7 +25,7 @@ const (
 	localSecret = "local-secret-of-compose"
 )
 
-// project is a directory from `ebb init`, and the service that writes its events.
+// project is a directory from `ebb init --chart`, and the service that writes its events.
 type project struct {
 	*shell
 	// sources lists the names of the sources.
@@ -48,7 +48,7 @@ type project struct {
 func newProject(t *testing.T) *project {
 	t.Helper()
 	p := &project{shell: newShell(t), shipEffect: "ship", want: map[string][]string{}, database: "ebb"}
-	p.run(t, "ebb init shop")
+	p.run(t, "ebb init shop --chart")
 	p.dir = filepath.Join(p.dir, "shop")
 	p.write(t, "secrets/destinations/api-key", localSecret)
 	p.run(t, "echo TOKEN="+localSecret+" | tee -a .env secrets/destinations.env")

@@ -18,8 +18,7 @@ import (
 )
 
 const (
-	// label marks the stack's containers in [deploy.ComposeFile], and service is the service that runs commands.
-	label   = "dev.ebb.stack"
+	// service is the service that runs commands.
 	service = "migrate"
 
 	listTimeout = 30 * time.Second
@@ -39,10 +38,10 @@ type Stack struct {
 	envFiles []string
 }
 
-// ProjectDir returns dir or its nearest parent that has Ebb's Compose file, or "" if there is none.
+// ProjectDir returns dir or its nearest parent that has Ebb's deployment script, or "" if there is none.
 func ProjectDir(dir string) string {
 	for {
-		if _, err := os.Stat(filepath.Join(dir, deploy.ComposeFile)); err == nil {
+		if _, err := os.Stat(filepath.Join(dir, deploy.Script)); err == nil {
 			return dir
 		}
 		if dir == filepath.Dir(dir) {
@@ -65,7 +64,7 @@ func Find(ctx context.Context, dir, name string) (*Stack, error) {
 	defer cancel()
 	var stderr strings.Builder
 	docker := exec.CommandContext(ctx, "docker", "ps", "--format", listFormat,
-		"--filter", "label="+label, "--filter", "label=com.docker.compose.oneoff=False")
+		"--filter", "label="+deploy.StackLabel, "--filter", "label=com.docker.compose.oneoff=False")
 	docker.Stderr = &stderr
 	list, err := docker.Output()
 	if errors.Is(err, exec.ErrNotFound) {

@@ -4,13 +4,13 @@ import (
 	"bytes"
 	"embed"
 	"encoding/json"
-	"errors"
 	"fmt"
+	"go/token"
 	"io/fs"
 	"os"
 	"path"
 	"path/filepath"
-	"regexp"
+	"slices"
 	"strings"
 	texttemplate "text/template"
 
@@ -20,18 +20,21 @@ import (
 	"github.com/ebbline/ebb/internal/ops/apply"
 	"github.com/ebbline/ebb/internal/parse/yamlfile"
 	"github.com/ebbline/ebb/internal/sources"
-	"github.com/ebbline/ebb/schemas/jsonschema"
 )
 
-// handlerTemplates holds the files of a handler's module. Their suffix keeps Go from treating the
-// directory as a module, which could not be embedded.
+// handlersDir is the directory of a project's Go code.
+const handlersDir = "handlers"
+
+// handlerTemplates holds the files of a handler. Their suffix keeps Go from treating a directory as a
+// package, or as a module, which could not be embedded.
 //
-//go:embed handler/*.tmpl
+//go:embed handler
 var handlerTemplates embed.FS
 
-// Handler describes a Go module that serves one destination.
+// Handler describes the Go code that serves one destination. It is a package of the project's one program, or a
+// module of its own beside the separate services.
 type Handler struct {
-	// Name is the name of the destination and of the module's directory.
+	// Name is the name of the destination.
 	Name string
 	// Aggregate and EventTypes select the destination's events.
 	Aggregate  string
@@ -40,62 +43,123 @@ type Handler struct {
 	Source *sources.Spec
 	// OtherHandlers names the Go destinations that the project already has.
 	OtherHandlers []string
-	// Clone is the path of a clone of Ebb to build against. If it is empty, the module requires Version.
-	Clone string
-	// Version is a published version of Ebb's module, such as v0.3.0.
-	Version string
-	// Image is the Ebb image on which the handler's image is based.
-	Image string
+	// Layout is the layout of the project.
+	Layout Layout
+	// Module and Image are where a module of its own gets Ebb's source and its base image.
+	Module Module
+	Image  string
 }
 
-// Dir returns the module's directory, relative to the project.
-func (h Handler) Dir() string { return path.Join("handlers", h.Name) }
+// reservedNames cannot name a handler's package, because the go command or the program's main.go uses them.
+var reservedNames = strings.Fields(`documentation init internal main testdata vendor
+	client consumers context ctx ebb err error log nil os run signal stop syscall`)
 
-// SecretsDir returns the directory of the handler's secret files, relative to the project.
+// Package returns the name of the handler's Go package.
+func (h Handler) Package() string {
+	if h.Layout.Separate {
+		return "main"
+	}
+	name := strings.Join(h.words(), "")
+	if !token.IsIdentifier(name) || slices.Contains(reservedNames, name) {
+		return "handler" + name
+	}
+	return name
+}
+
+// Dir returns the directory of the handler's package, relative to the project.
+func (h Handler) Dir() string {
+	if h.Layout.Separate {
+		return path.Join(handlersDir, h.Name)
+	}
+	return path.Join(handlersDir, h.Package())
+}
+
+// ProgramDir returns the directory of the program that serves the handler, relative to the project.
+func (h Handler) ProgramDir() string {
+	if h.Layout.Separate {
+		return h.Dir()
+	}
+	return handlersDir
+}
+
+// MainFile returns the path of that program's main.go, relative to the project.
+func (h Handler) MainFile() string { return path.Join(h.ProgramDir(), "main.go") }
+
+// Registration returns the statement that adds the handler to the project's one program.
+func (h Handler) Registration() string {
+	return fmt.Sprintf("consumers.Add(client, %q, %s.Handler{})", h.Name, h.Package())
+}
+
+// SecretsDir returns the directory of a separate handler's secret files, relative to the project.
 func (h Handler) SecretsDir() string { return path.Join(secretsDir, h.Dir()) }
 
-// Service returns the name of the handler's Compose service. The prefix keeps it apart from Ebb's own
+// Service returns the name of a separate handler's Compose service. The prefix keeps it apart from Ebb's own
 // services, and it is valid in an image name.
-func (h Handler) Service() string {
-	words := strings.FieldsFunc(strings.ToLower(h.Name), func(r rune) bool { return r == '-' || r == '_' })
-	return "handler-" + strings.Join(words, "-")
+func (h Handler) Service() string { return "handler-" + strings.Join(h.words(), "-") }
+
+func (h Handler) words() []string {
+	return strings.FieldsFunc(strings.ToLower(h.Name), func(r rune) bool { return r == '-' || r == '_' })
 }
 
-// Files returns the module, the destination file and a flow for the project in dir, which need not exist yet.
+// Files returns the code, the destination file and a flow for the project in dir, which need not exist yet.
 // It returns a usage error if the destination would be invalid.
 func (h Handler) Files(dir string) ([]File, error) {
 	destination, err := h.destinationFile(dir)
 	if err != nil {
 		return nil, err
 	}
-	module := filepath.Join(dir, h.Dir())
-	if h.Clone != "" {
-		h.Clone, err = relativePath(module, h.Clone)
-		if err != nil {
-			return nil, err
-		}
-	}
-	templates, err := texttemplate.ParseFS(handlerTemplates, "handler/*.tmpl")
+	files, err := renderTemplates("handler/package", filepath.Join(dir, h.Dir()), h)
 	if err != nil {
 		return nil, err
 	}
-	entries, err := handlerTemplates.ReadDir("handler")
+	program, err := h.programFiles(dir)
 	if err != nil {
 		return nil, err
 	}
-	var files []File
-	for _, entry := range entries {
-		var text bytes.Buffer
-		if err := templates.ExecuteTemplate(&text, entry.Name(), h); err != nil {
-			return nil, err
-		}
-		files = append(files, File{Path: filepath.Join(module, strings.TrimSuffix(entry.Name(), ".tmpl")), Text: text.Bytes()})
-	}
+	files = append(files, program...)
 	if h.Source != nil {
 		files = append(files, File{Path: filepath.Join(dir, h.FlowPath()), Text: h.flow()})
 	}
+	return h.Layout.withModelines(append(files, destination)), nil
+}
+
+// programFiles returns the program that serves the handler, or nothing if the project already has its one program.
+func (h Handler) programFiles(dir string) (files []File, err error) {
+	target := filepath.Join(dir, h.ProgramDir())
+	if !h.Layout.Separate {
+		entries, _ := os.ReadDir(target) // Create reports a directory that cannot be used
+		if slices.ContainsFunc(entries, func(e fs.DirEntry) bool { return path.Ext(e.Name()) == ".go" }) {
+			return nil, nil
+		}
+		return renderTemplates("handler/program", target, h)
+	}
+	h.Module, err = h.Module.relativeTo(target)
+	if err != nil {
+		return nil, err
+	}
+	files, err = renderTemplates("handler/module", target, h)
 	secrets := File{Path: filepath.Join(dir, h.SecretsDir(), ".gitkeep")} // or Docker would create the directory as root
-	return append(files, destination, secrets), nil
+	return append(files, secrets), err
+}
+
+// renderTemplates is like embeddedFiles for handlerTemplates, but executes each file with data, and removes its suffix.
+func renderTemplates(root, target string, data any) ([]File, error) {
+	files, err := embeddedFiles(handlerTemplates, root, target)
+	if err != nil {
+		return nil, err
+	}
+	for i, f := range files {
+		parsed, err := texttemplate.New(f.Path).Parse(string(f.Text))
+		if err != nil {
+			return nil, err
+		}
+		var text bytes.Buffer
+		if err := parsed.Execute(&text, data); err != nil {
+			return nil, err
+		}
+		files[i] = File{Path: strings.TrimSuffix(f.Path, ".tmpl"), Text: text.Bytes()}
+	}
+	return files, nil
 }
 
 // parksRejections is added to the file of a handler for a later event, which must say what a rejection does.
@@ -109,7 +173,7 @@ func (h Handler) destinationFile(dir string) (File, error) {
 	if err != nil {
 		return File{}, err
 	}
-	text := fmt.Appendf([]byte(jsonschema.Modeline("destination")), `# Served by the program in %s. Events wait while it is not running.
+	text := fmt.Appendf(nil, `# Served by the Go code in %s. Events wait while its program is not running.
 destination: %q
 aggregate: %q
 on: %s
@@ -138,50 +202,4 @@ func (h Handler) check(file File) error {
 		return nil
 	}
 	return yamlfile.AsError(destinations.CheckLifecycle(h.Source, []*config.Spec{spec}))
-}
-
-// relativePath returns the path from dir to target, in the form that go.mod requires. Unlike an
-// absolute path, it also works for teammates who have the same layout.
-func relativePath(dir, target string) (string, error) {
-	dir, err := resolvePath(dir)
-	if err != nil {
-		return "", err
-	}
-	target, err = resolvePath(target)
-	if err != nil {
-		return "", err
-	}
-	relative, err := filepath.Rel(dir, target)
-	if err != nil {
-		return "", err
-	}
-	if !strings.HasPrefix(relative, "../") {
-		relative = "./" + relative
-	}
-	return relative, nil
-}
-
-// resolvePath returns the absolute form of a path without symbolic links. The path need not exist.
-func resolvePath(name string) (string, error) {
-	name, err := filepath.Abs(name)
-	if err != nil {
-		return "", err
-	}
-	resolved, err := filepath.EvalSymlinks(name)
-	if !errors.Is(err, fs.ErrNotExist) {
-		return resolved, err
-	}
-	parent, err := resolvePath(filepath.Dir(name))
-	if err != nil {
-		return "", err
-	}
-	return filepath.Join(parent, filepath.Base(name)), nil
-}
-
-var ebbModule = regexp.MustCompile(`(?m)^module github\.com/ebbline/ebb\s*$`)
-
-// IsClone reports whether dir is the root of a clone of Ebb.
-func IsClone(dir string) bool {
-	text, err := os.ReadFile(filepath.Join(dir, "go.mod"))
-	return err == nil && ebbModule.Match(text)
 }

@@ -11,7 +11,6 @@ import (
 	"github.com/ebbline/ebb/internal/ops/apply"
 	"github.com/ebbline/ebb/internal/sources"
 	"github.com/ebbline/ebb/internal/wording"
-	"github.com/ebbline/ebb/schemas/jsonschema"
 )
 
 // FlowPath returns the path of the handler's first flow, relative to the project.
@@ -19,7 +18,7 @@ func (h Handler) FlowPath() string { return path.Join(apply.FlowDir, h.Name+"-ha
 
 // flow returns a flow that calls the handler. It leaves out the other destinations, whose payloads and responses are unknown.
 func (h Handler) flow() []byte {
-	text := fmt.Appendf([]byte(jsonschema.Modeline("flow")), `# "go test" in %s runs this order through the handler.
+	text := fmt.Appendf(nil, `# "go test" in %s runs this order through the handler.
 # Add the fields that the handler reads to the payload. To include the other destinations, remove "only" and list their calls.
 aggregate: %q
 only: [%q]

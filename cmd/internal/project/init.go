@@ -2,7 +2,6 @@ package project
 
 import (
 	"bytes"
-	"crypto/rand"
 	"embed"
 	"errors"
 	"fmt"
@@ -10,18 +9,12 @@ import (
 	"os"
 	"path/filepath"
 
-	"github.com/ebbline/ebb/cmd/internal/cmderr"
-	"github.com/ebbline/ebb/deploy"
 	"github.com/ebbline/ebb/internal/ops/apply"
 	"github.com/ebbline/ebb/internal/sources"
-	"github.com/ebbline/ebb/schemas/jsonschema"
 )
 
 // LocalImage is the image that `make image` builds. The templates use this name.
 const LocalImage = "ebb:local"
-
-// settingsFile is the file from which Compose reads variables.
-const settingsFile = ".env"
 
 var (
 	//go:embed all:template
@@ -32,7 +25,11 @@ var (
 
 // InitOptions configures [Init].
 type InitOptions struct {
-	// Image is the name and tag of Ebb's container image.
+	// Layout is the result of [ChooseLayout].
+	Layout Layout
+	// Module is where the one program gets Ebb. If it is zero, [ModuleFile] is not written.
+	Module Module
+	// Image is the name and tag of the container image that the separate services run.
 	Image string
 	// Example adds a source and a destination for `ebb up`, and a flow for `ebb test`.
 	Example bool
@@ -49,9 +46,9 @@ type Initialized struct {
 	Warnings []string `json:"warnings,omitempty"`
 }
 
-// Init writes the missing files of a project in dir, and hides its secrets from other users. It returns a
-// usage error, and changes nothing, if dir is not a project yet and has deployment files of its own.
+// Init writes the missing files of a project in dir, and hides its secrets from other users.
 func Init(dir string, opts InitOptions) (Initialized, error) {
+	isNew := !isProject(dir) && !exists(dir, ".ebb") // `ebb up` keeps its database there
 	files, err := projectFiles(dir, opts)
 	if err != nil {
 		return Initialized{}, err
@@ -70,9 +67,6 @@ func Init(dir string, opts InitOptions) (Initialized, error) {
 			result.Kept = append(result.Kept, f.Path)
 		}
 	}
-	if err := checkForeignFiles(dir, result.Kept); err != nil {
-		return Initialized{}, err
-	}
 	if err := Create(missing); err != nil {
 		return Initialized{}, err
 	}
@@ -80,75 +74,21 @@ func Init(dir string, opts InitOptions) (Initialized, error) {
 	if err != nil {
 		return Initialized{}, err
 	}
-	settings := filepath.Join(dir, settingsFile)
-	written, err := writeSettings(settings)
-	if written {
-		result.Written = append(result.Written, settings)
-	}
+	generated, err := generateCredentials(dir, opts.Layout, isNew)
+	result.Written = append(result.Written, generated...)
 	return result, err
 }
 
-// checkForeignFiles returns an error if the files of another application would take the place of a new
-// project's deployment.
-func checkForeignFiles(dir string, kept []string) error {
-	if _, err := os.Stat(filepath.Join(dir, apply.SourceDir)); err == nil {
-		return nil
-	}
-	for _, name := range []string{settingsFile, "compose.yaml", "compose.yml", "docker-compose.yaml"} {
-		kept = append(kept, filepath.Join(dir, name))
-	}
-	for _, path := range kept {
-		if path == filepath.Join(dir, "README.md") || path == filepath.Join(dir, ".gitignore") {
-			continue
-		}
-		if _, err := os.Stat(path); err == nil {
-			return cmderr.Usage(fmt.Errorf("%s already exists, so nothing was written; give the project its own directory, such as %s",
-				path, filepath.Join(dir, "ebb")))
-		}
-	}
-	return nil
-}
-
-// writeSettings writes the Compose stack's settings with new passwords, unless the file exists. It reports
-// whether it did.
-func writeSettings(path string) (written bool, err error) {
-	if _, err := os.Lstat(path); err == nil {
-		return false, nil
-	}
-	text := []byte(`# Settings of docker-compose.yml. Back up this file, and keep it out of Git. It can also override the images
-# and ports in ` + deploy.ComposeFile + `, as in CONSOLE_PORT=9000.
-
-# These cannot change after the first start. The namespace is optional.
-EBB_NAMESPACE=
-`)
-	for _, name := range []string{"POSTGRES", "EBB_DB", "PIPELINE_DB", "CONSOLE_DB", "CDC_DB", "REGISTRY_DB", "GRAFANA"} {
-		text = fmt.Appendf(text, "%s_PASSWORD=%s\n", name, rand.Text())
-	}
-	err = os.WriteFile(path, text, 0o600)
-	return err == nil, err
-}
-
 func projectFiles(dir string, opts InitOptions) ([]File, error) {
-	files, err := embeddedFiles(template, "template", dir)
-	if err != nil {
-		return nil, err
-	}
 	// Without these directories, `ebb up` would run the sample, and Docker would create them as root.
-	files = append(files,
-		File{Path: filepath.Join(dir, apply.SourceDir, ".gitkeep")},
-		File{Path: filepath.Join(dir, apply.DestinationDir, ".gitkeep")},
-		File{Path: filepath.Join(dir, secretsDir, "sources", ".gitkeep")},
-		File{Path: filepath.Join(dir, secretsDir, "destinations", ".gitkeep")},
-		File{Path: filepath.Join(dir, secretsDir, ".gitignore"), Text: []byte("*\n!*/\n!.gitignore\n!.gitkeep\n")},
-	)
-	for _, tree := range []struct {
-		files    fs.FS
-		from, to string
-	}{
-		{deploy.Chart, deploy.ChartDir, "."},
-		{deploy.Files, ".", deploy.Dir},
-		{jsonschema.Files, ".", jsonschema.Dir},
-	} {
+	files := []File{
+		{Path: filepath.Join(dir, apply.SourceDir, ".gitkeep")},
+		{Path: filepath.Join(dir, apply.DestinationDir, ".gitkeep")},
+		{Path: filepath.Join(dir, secretsDir, "sources", ".gitkeep")},
+		{Path: filepath.Join(dir, secretsDir, "destinations", ".gitkeep")},
+		{Path: filepath.Join(dir, secretsDir, ".gitignore"), Text: []byte("*\n!*/\n!.gitignore\n!.gitkeep\n")},
+	}
+	for _, tree := range opts.Layout.trees() {
 		copies, err := embeddedFiles(tree.files, tree.from, filepath.Join(dir, tree.to))
 		if err != nil {
 			return nil, err
@@ -158,10 +98,18 @@ func projectFiles(dir string, opts InitOptions) ([]File, error) {
 	for i := range files {
 		files[i].Text = bytes.ReplaceAll(files[i].Text, []byte(LocalImage), []byte(opts.Image))
 	}
+	// The go command rewrites the module's file, so an existing one always differs.
+	if !opts.Layout.Separate && opts.Module != (Module{}) && !exists(dir, ModuleFile) {
+		module, err := opts.Module.file(dir)
+		if err != nil {
+			return nil, err
+		}
+		files = append(files, module)
+	}
 	if !opts.Example {
 		return files, nil
 	}
-	examples, err := exampleFiles(dir, opts.Handler)
+	examples, err := exampleFiles(dir, opts)
 	return append(files, examples...), err
 }
 
@@ -175,16 +123,16 @@ func ExampleSource() (*sources.Spec, error) {
 	return sources.Parse(name, text)
 }
 
-func exampleFiles(dir, handler string) ([]File, error) {
+func exampleFiles(dir string, opts InitOptions) ([]File, error) {
 	files, err := embeddedFiles(example, "example", dir)
 	if err != nil {
 		return nil, err
 	}
-	echo := append([]byte(jsonschema.Modeline("destination")), EchoDestination("echo", "example", "example.created")...)
-	return append(files,
-		File{Path: filepath.Join(dir, apply.DestinationDir, "echo.yaml"), Text: echo},
-		File{Path: filepath.Join(dir, apply.FlowDir, "example.yaml"), Text: exampleFlow(handler)},
-	), nil
+	files = append(files,
+		File{Path: filepath.Join(dir, apply.DestinationDir, "echo.yaml"), Text: EchoDestination("echo", "example", "example.created")},
+		File{Path: filepath.Join(dir, apply.FlowDir, "example.yaml"), Text: exampleFlow(opts.Handler)},
+	)
+	return opts.Layout.withModelines(files), nil
 }
 
 // exampleFlow returns the example's flow. handler is the name of a second destination, or empty.
@@ -194,7 +142,7 @@ func exampleFlow(handler string) []byte {
 		handlerCall = fmt.Sprintf("      - %q\n", handler)
 		handlerUndo = fmt.Sprintf("      - { destination: %q, call: undo }\n", handler)
 	}
-	return fmt.Appendf([]byte(jsonschema.Modeline("flow")), `# The story of one order, with all of its calls. Run it with "ebb test".
+	return fmt.Appendf(nil, `# The story of one order, with all of its calls. Run it with "ebb test".
 aggregate: example
 meta: { aggregateId: "1" }
 steps:

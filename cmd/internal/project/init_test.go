@@ -19,9 +19,17 @@ func readText(t *testing.T, path ...string) string {
 	return string(text)
 }
 
+// initProject does what `ebb init` does without flags.
 func initProject(t *testing.T, dir string) Initialized {
 	t.Helper()
-	result, err := Init(dir, InitOptions{Image: LocalImage})
+	return initWith(t, dir, Layout{})
+}
+
+func initWith(t *testing.T, dir string, requested Layout) Initialized {
+	t.Helper()
+	layout, err := ChooseLayout(dir, requested)
+	require.NoError(t, err)
+	result, err := Init(dir, InitOptions{Layout: layout, Module: Module{Version: "v0.3.0"}, Image: LocalImage})
 	require.NoError(t, err)
 	return result
 }
@@ -32,7 +40,7 @@ func TestInit_WritesOnlyMissingFiles(t *testing.T) {
 	initProject(t, dir)
 	settings := readText(t, dir, ".env")
 	edited := filepath.Join(dir, "docker-compose.yml")
-	deleted := filepath.Join(dir, deploy.ComposeFile)
+	deleted := filepath.Join(dir, "Dockerfile")
 	require.NoError(t, os.WriteFile(edited, []byte("edited"), 0o600))
 	require.NoError(t, os.Remove(deleted))
 
@@ -44,7 +52,7 @@ func TestInit_WritesOnlyMissingFiles(t *testing.T) {
 func TestInit_DeploysNoSample(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
-	for _, path := range initProject(t, dir).Written {
+	for _, path := range initWith(t, dir, Layout{Chart: true}).Written {
 		if !strings.HasSuffix(path, ".json") {
 			require.NotRegexp(t, `(?i)simulator|sample|\bdemo\b|orders_cdc`, readText(t, path), path)
 		}
@@ -54,27 +62,16 @@ func TestInit_DeploysNoSample(t *testing.T) {
 func TestInit_SetsImageOfChart(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
-	_, err := Init(dir, InitOptions{Image: "registry.example:5000/ebb:0.3"})
+	_, err := Init(dir, InitOptions{Layout: Layout{Chart: true}, Image: "registry.example:5000/ebb:0.3"})
 	require.NoError(t, err)
 	require.Contains(t, readText(t, dir, "values.production.yaml"), `image: "registry.example:5000/ebb:0.3"`)
-}
-
-func TestInit_RejectsAnotherApplicationsDirectory(t *testing.T) {
-	t.Parallel()
-	for _, name := range []string{".env", "compose.yaml", "docker-compose.yml"} {
-		dir := t.TempDir()
-		require.NoError(t, os.WriteFile(filepath.Join(dir, name), []byte("theirs"), 0o600))
-		_, err := Init(dir, InitOptions{Image: LocalImage})
-		require.ErrorContains(t, err, name+" already exists")
-		require.NoDirExists(t, filepath.Join(dir, deploy.Dir))
-	}
 }
 
 // A project uses the defaults in the Compose file, and the repository's tests use its .env.
 func TestInit_SetsEveryComposeVariable(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
-	initProject(t, dir)
+	initWith(t, dir, Layout{Separate: true})
 	for _, m := range regexp.MustCompile(`\$\{(\w+)(?::-([^}]+))?\}`).FindAllStringSubmatch(readText(t, dir, deploy.ComposeFile), -1) {
 		switch {
 		case m[1] == "COMPOSE_PROJECT_NAME": // Compose sets it

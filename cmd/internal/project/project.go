@@ -1,4 +1,11 @@
 // Package project writes the files of a user's project. It never overwrites a file.
+//
+// A project is deployed either as one program or as separate services; see [Layout]. Both use the same names for the
+// deployment script, the secrets, the volumes and the service that runs commands, so that advice fits either one.
+//
+// The one program's image is built from Ebb's Go module, and not from a published image. One go.mod thus selects the
+// engine in the program and the ebb command that migrates its database. The same Dockerfile serves a project with and
+// without handlers, so adding the first handler changes no file.
 package project
 
 import (
@@ -102,21 +109,27 @@ func WithModeline(f File, kind string) File {
 	return f
 }
 
-// embeddedFiles returns the files below root in fsys, with paths below dir.
-func embeddedFiles(fsys fs.FS, root, dir string) (files []File, err error) {
-	fsys, err = fs.Sub(fsys, root)
-	if err != nil {
-		return nil, err
-	}
-	err = fs.WalkDir(fsys, ".", func(path string, d fs.DirEntry, err error) error {
+// exists reports whether dir has a file or directory of that name.
+func exists(dir, name string) bool {
+	_, err := os.Lstat(filepath.Join(dir, name))
+	return err == nil
+}
+
+// embeddedFiles returns the files of fsys that are at or below root. In their paths, target takes the place of root.
+func embeddedFiles(fsys fs.FS, root, target string) (files []File, err error) {
+	err = fs.WalkDir(fsys, root, func(path string, d fs.DirEntry, err error) error {
 		if err != nil {
 			return err
 		}
 		if d.IsDir() {
 			return nil
 		}
+		relative, err := filepath.Rel(root, path)
+		if err != nil {
+			return err
+		}
 		text, err := fs.ReadFile(fsys, path)
-		files = append(files, File{filepath.Join(dir, path), text})
+		files = append(files, File{filepath.Join(target, relative), text})
 		return err
 	})
 	return files, err

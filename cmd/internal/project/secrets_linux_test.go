@@ -50,11 +50,11 @@ func TestInit_OnlyContainersReadSecrets(t *testing.T) {
 	for _, umask := range []string{"000", "022", "077"} {
 		dir := t.TempDir()
 		secrets := filepath.Join(dir, secretsDir)
-		runScript(t, dir, "umask "+umask+"; mkdir -p secrets/old; touch secrets/restored secrets/old/restored")
+		runScript(t, dir, "umask "+umask+"; mkdir -p sources secrets/old; touch secrets/restored secrets/old/restored")
 		require.Empty(t, initProject(t, dir).Warnings)
-		runScript(t, secrets, "umask "+umask+"; mkdir users; touch key users/users.yaml sources.env")
+		runScript(t, secrets, "umask "+umask+"; mkdir new; touch key new/key sources.env")
 
-		for _, name := range []string{"restored", "old/restored", "key", "users/users.yaml"} {
+		for _, name := range []string{"restored", "old/restored", "key", "new/key", "users/users.yaml"} {
 			require.True(t, canRead(t, container, secrets, name), "umask %s: %s", umask, name)
 			require.False(t, canRead(t, stranger, secrets, name), "umask %s: %s", umask, name)
 			require.False(t, canRead(t, colleague, secrets, name), "umask %s: %s", umask, name)
@@ -72,7 +72,7 @@ func TestInit_KeepsOnlyTheContainersGroup(t *testing.T) {
 	for _, group := range []int{containerUser, team} {
 		dir := t.TempDir()
 		secrets := filepath.Join(dir, secretsDir)
-		runScript(t, dir, fmt.Sprintf("umask 007; mkdir secrets; chgrp %d secrets; chmod g+s secrets; touch secrets/key", group))
+		runScript(t, dir, fmt.Sprintf("umask 007; mkdir sources secrets; chgrp %d secrets; chmod g+s secrets; touch secrets/key", group))
 		initProject(t, dir)
 		member := syscall.Credential{Uid: 12345, Gid: uint32(group)}
 		require.Equal(t, group == containerUser, canRead(t, member, secrets, "key"), "group %d", group)

@@ -4,9 +4,6 @@ package compose
 
 import (
 	"net/url"
-	"os"
-	"os/exec"
-	"path/filepath"
 	"regexp"
 	"strings"
 	"testing"
@@ -15,7 +12,6 @@ import (
 )
 
 const (
-	oneProcessPage = "docs/guides/one-process.md"
 	oneProcessFile = "deploy/compose/all.yml"
 
 	listRunning = "docker compose ps --services --status running | sort | xargs"
@@ -23,186 +19,10 @@ const (
 	faultyDestination = "destination: faulty\nidempotnet: true\n"
 )
 
-// TestOneProcess_Guide deploys the travel agency by the guide, changes it and restores its database.
-// TestOneProcess_Compose runs the guide's last section.
-func TestOneProcess_Guide(t *testing.T) {
-	g := newGuideReader(t)
-	g.createProject(t)
-	for _, heading := range []string{"Start the servers", "Write the settings", "Build the images"} {
-		g.runBlocks(t, g.take(t, heading)...)
-	}
-	g.container(t, "postgres") // starts the reaper
-	deploy := g.take(t, "Deploy")
-	g.function = deploy[0]
-	jobs := deploy[1]
-	start := deploy[2:]
-	g.runBlocks(t, jobs)
-	g.runBlocks(t, start...)
-	book := g.take(t, "Book a trip")
-	g.bookTrip(t, book, "t-1")
-	g.requireSignIn(t)
-
-	g.writeFile(t, "consumers/faulty.yaml", faultyDestination)
-	build := g.take(t, "Build the images")
-	g.runBlocks(t, build...)
-	out, err := g.try(t, g.script(t, jobs))
-	require.Error(t, err, out)
-	require.Contains(t, out, "faulty.yaml")
-
-	g.run(t, "rm consumers/faulty.yaml; sed -i.bak 's/30m/45m/' consumers/payment.yaml; rm consumers/payment.yaml.bak")
-	g.runBlocks(t, build...)
-	g.runBlocks(t, jobs)
-	g.runBlocks(t, g.take(t, "Deploy a change")...)
-	g.runBlocks(t, start...)
-	require.Contains(t, g.run(t, g.script(t, "ebb destination show payment")), "pending_timeout: 45m")
-
-	g.setenv("BACKUP", t.TempDir())
-	g.run(t, documented(t, backupPage, "Create a logical backup"))
-	g.bookTrip(t, book, "lost")
-	restore := g.take(t, "Restore the database")
-	g.runBlocks(t, restore[0])
-	g.run(t, documented(t, recoveryPage, "Restore a logical backup"))
-	g.runBlocks(t, restore[1])
-	// The agency's providers have restarted too, so a repeated call would change the new trip's payment ID.
-	g.bookTrip(t, book, "t-3")
-	g.awaitSuccess(t, g.script(t, "ebb saga list | grep 'trip/lost.*Completed'"))
-
-	t.Run("systemd", g.testSystemd)
-	g.take(t, "Move to the separate services")
-	require.Len(t, g.taken, strings.Count(readFile(t, oneProcessPage), "```sh\n"), "the guide has commands that no test runs")
-}
-
-// guideReader follows the guide, with names and ports that no other test uses.
-type guideReader struct {
-	*stack
-	// function is the guide's definition of the shell function ebb, once the reader has reached it.
-	function string
-	// taken holds the blocks that take has returned.
-	taken map[blockID]bool
-}
-
-type blockID struct {
-	heading string
-	index   int
-}
-
-func newGuideReader(t *testing.T) *guideReader {
-	t.Helper()
-	g := &guideReader{stack: newShell(t), taken: map[blockID]bool{}}
-	g.buildImage(t)
-	return g
-}
-
-// take returns the shell blocks of a section, and counts them as tested.
-func (g *guideReader) take(t *testing.T, heading string) []string {
-	t.Helper()
-	blocks := documentedBlocks(t, oneProcessPage, heading)
-	for i := range blocks {
-		g.taken[blockID{heading, i}] = true
-	}
-	return blocks
-}
-
-// script adapts commands of the guide to this test's names and ports.
-func (g *guideReader) script(t *testing.T, commands string) string {
-	t.Helper()
-	for container, port := range map[string]string{"ebb": "8080", "agency": "9000"} {
-		if strings.Contains(commands, "http://127.0.0.1:"+port) {
-			address, err := g.output(t, "docker port "+g.project+"-"+container+" "+port)
-			require.NoError(t, err)
-			commands = strings.ReplaceAll(commands, "http://127.0.0.1:"+port, "http://"+address)
-		}
-	}
-	return strings.NewReplacer(
-		"travel_default", g.project+"_default",
-		"travel-", g.project+"-",
-		"127.0.0.1:8080:", "127.0.0.1:0:",
-		"127.0.0.1:9000:", "127.0.0.1:0:",
-		"docker build --tag travel-", "docker build --build-arg EBB_IMAGE="+g.image+" --tag "+g.project+"-",
-	).Replace(g.function + commands)
-}
-
-func (g *guideReader) runBlocks(t *testing.T, blocks ...string) {
-	t.Helper()
-	for _, block := range blocks {
-		g.run(t, g.script(t, block))
-	}
-}
-
-func (g *guideReader) createProject(t *testing.T) {
-	t.Helper()
-	clone, err := filepath.Abs(root)
-	require.NoError(t, err)
-	g.dir = t.TempDir()
-	require.NoError(t, os.Symlink(clone, filepath.Join(g.dir, "ebb")))
-	steps := g.take(t, "Create the project")
-	g.runBlocks(t, steps[0])
-	g.dir = filepath.Join(g.dir, "travel")
-	g.runBlocks(t, steps[1:]...)
-	g.writeFile(t, "sources/trip.yaml", documentedFile(t, oneProcessPage, "sources/trip.yaml"))
-	g.writeFile(t, "ebb.Dockerfile", strings.ReplaceAll(documentedFile(t, oneProcessPage, "ebb.Dockerfile"), "ebb:local", g.image))
-
-	g.useFiles(t, "docker-compose.yml", oneProcessFile)
-	t.Cleanup(func() {
-		if t.Failed() {
-			logs, _ := g.try(t, g.script(t, "docker logs --tail 30 travel-ebb; docker logs --tail 30 travel-agency"))
-			t.Log(logs)
-		}
-		g.runBlocks(t, "docker rm --force travel-ebb travel-agency; docker rmi --force travel-ebb travel-agency")
-	})
-}
-
-// bookTrip runs the blocks of "Book a trip" for a trip. It must be the first since the agency has started.
-func (g *guideReader) bookTrip(t *testing.T, blocks []string, id string) {
-	t.Helper()
-	require.Len(t, blocks, 4)
-	await := func(block, want string) {
-		eventually(t, func() (bool, string) {
-			out, err := g.try(t, g.script(t, strings.ReplaceAll(block, "t-1", id)))
-			return err == nil && strings.Contains(out, want), out
-		})
-	}
-	await(blocks[0], "Nothing needs action")
-	await(blocks[1], "")
-	// An approval takes effect even if Ebb does not accept its webhook, so wait until Ebb knows the payment.
-	await("ebb saga show trip/t-1", "payment-3")
-	g.runBlocks(t, blocks[2])
-	await(blocks[3], "booked")
-}
-
-func (g *guideReader) requireSignIn(t *testing.T) {
-	t.Helper()
-	for request, want := range map[string]string{
-		"http://127.0.0.1:8080/healthz":                                    "200",
-		"http://127.0.0.1:8080/":                                           "401",
-		`http://127.0.0.1:8080/ --user "admin:$(cat secrets/admin-token)"`: "200",
-	} {
-		require.Equal(t, want, g.run(t, g.script(t, "curl -sSL -o /dev/null -w '%{http_code}' "+request)), request)
-	}
-}
-
-// testSystemd checks the unit and the function for one-off jobs without starting them, which would take a
-// machine that systemd has booted. The unit's command is the container's.
-func (g *guideReader) testSystemd(t *testing.T) {
-	function := g.take(t, "Run under systemd")[0]
-	unit := documentedFile(t, oneProcessPage, "/etc/systemd/system/ebb.service")
-	command := g.run(t, g.script(t, `docker inspect --format '{{.Path}} {{join .Args " "}}' travel-ebb`))
-	require.Contains(t, unit, "\nExecStart="+command)
-	if _, err := exec.LookPath("systemd-analyze"); err != nil {
-		t.Skip("systemd is not installed")
-	}
-
-	binary := strings.TrimSpace(g.run(t, "command -v ebb"))
-	g.writeFile(t, "ebb.service", strings.ReplaceAll(unit, "/usr/local/bin/ebb", binary))
-	require.NotContains(t, g.run(t, "systemd-analyze verify ./ebb.service"), "ebb.service") // a misspelled key is only a warning
-	// systemd-run rejects an unknown option before it reaches --version.
-	g.run(t, strings.NewReplacer("sudo ", "", "/usr/local/bin/ebb", "--version").Replace(function)+"ebb status")
-}
-
 // TestOneProcess_Compose runs a project with all.yml, through a faulty file, a restore and a move to the
 // separate services and back. The API's ledger must have each call once.
 func TestOneProcess_Compose(t *testing.T) {
-	require.Contains(t, readFile(t, oneProcessPage), "\nCOMPOSE_FILE=docker-compose.yml:"+oneProcessFile+"\n")
+	require.Contains(t, readFile(t, deployPage), "\nCOMPOSE_FILE=docker-compose.yml:"+oneProcessFile+"\n")
 	h := deployHotel(t, oneProcessFile)
 	require.Equal(t, "all kafka postgres registry\n", h.run(t, listRunning))
 	h.book(t, "full")
@@ -294,7 +114,7 @@ func (h *hotel) testMove(t *testing.T) {
 	t.Helper()
 	h.run(t, `echo "COMPOSE_FILE=$COMPOSE_FILE" >>.env`)
 	const useSettings = "unset COMPOSE_FILE\n"
-	down, replace, _ := strings.Cut(documented(t, oneProcessPage, "Move to the separate services"), "\n")
+	down, replace, _ := strings.Cut(documented(t, deployPage, "Run the services in one container"), "\n")
 
 	h.run(t, useSettings+down)
 	h.book(t, "separate")

@@ -1,4 +1,3 @@
-# yaml-language-server: $schema=../schemas/jsonschema/test.json
 # The test cases of echo.yaml. Run them with `ebb check`.
 event: { total: 12.50, currency: EUR, customer: ada }
 meta: { aggregateId: "1" }

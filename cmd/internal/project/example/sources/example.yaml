@@ -1,4 +1,3 @@
-# yaml-language-server: $schema=../schemas/jsonschema/source.json
 # An outbox table in Ebb's own database; see dev.sql. `ebb source add` writes such a file for your table.
 aggregate: example
 outbox:

@@ -1,0 +1,85 @@
+package project
+
+import (
+	"bytes"
+	"crypto/rand"
+	"crypto/sha256"
+	"fmt"
+	"os"
+	"path/filepath"
+)
+
+const (
+	// TokenFile holds the token of the generated user, relative to the project. No container mounts it.
+	TokenFile = secretsDir + "/admin-token"
+
+	usersFile = secretsDir + "/users/users.yaml"
+	// settingsFile is the file from which Compose reads variables.
+	settingsFile = ".env"
+)
+
+// generateCredentials writes the passwords and the users file of the project in dir, unless they exist. It returns the
+// paths that it has written. secrets/ must already be closed to other users.
+func generateCredentials(dir string, layout Layout, isNew bool) (written []string, err error) {
+	if !exists(dir, settingsFile) {
+		path := filepath.Join(dir, settingsFile)
+		if err := os.WriteFile(path, newSettings(layout, isNew), 0o600); err != nil {
+			return nil, err
+		}
+		written = append(written, path)
+	}
+	if layout.Separate || exists(dir, usersFile) {
+		return written, nil
+	}
+	if !exists(dir, TokenFile) {
+		path := filepath.Join(dir, TokenFile)
+		if err := os.WriteFile(path, []byte(rand.Text()+rand.Text()+"\n"), 0o600); err != nil {
+			return written, err
+		}
+		written = append(written, path)
+	}
+	if err := writeUsers(dir); err != nil {
+		return written, err
+	}
+	return append(written, filepath.Join(dir, usersFile)), nil
+}
+
+// newSettings returns the settings of the Compose stack, with new passwords. Only a new project gets an event format,
+// because another one may have a database that stores Avro.
+func newSettings(layout Layout, isNew bool) []byte {
+	text := []byte(`# Settings of docker-compose.yml. Back up this file, and keep it out of Git. It can also override
+# the ports, as in CONSOLE_PORT=9000.
+
+# These cannot change after the first start. The namespace is optional.
+EBB_NAMESPACE=
+`)
+	if isNew {
+		text = append(text, "EBB_EVENT_FORMAT=json\n"...)
+	}
+	accounts := []string{"POSTGRES", "EBB_DB"}
+	if layout.Separate {
+		accounts = append(accounts, "PIPELINE_DB", "CONSOLE_DB", "CDC_DB", "REGISTRY_DB", "GRAFANA")
+	}
+	for _, account := range accounts {
+		text = fmt.Appendf(text, "%s_PASSWORD=%s\n", account, rand.Text())
+	}
+	return text
+}
+
+// writeUsers writes a users file that admits the token in [TokenFile].
+func writeUsers(dir string) error {
+	token, err := os.ReadFile(filepath.Join(dir, TokenFile))
+	if err != nil {
+		return err
+	}
+	text := fmt.Appendf(nil, `# Who may use the console and its API; see docs/guides/access-control.md. The token of admin is in %s.
+users:
+  - { name: admin, role: admin, token_sha256: "%x" }
+`, TokenFile, sha256.Sum256(bytes.TrimSpace(token)))
+	// The group's permissions limit the access control list that admits the containers.
+	path := filepath.Join(dir, usersFile)
+	if err := os.MkdirAll(filepath.Dir(path), 0o750); err != nil {
+		return err
+	}
+	return os.WriteFile(path, text, 0o640) //nolint:gosec // see above
+}
