@@ -83,7 +83,8 @@ func TestStatus_SeparateServices(t *testing.T) {
 	a.awaitStatus(harness.ExitFailed, "4 of 5 services ready")
 	// A busy machine can stall a process or a check, which adds a finding for a moment.
 	onlyMonitor := regexp.MustCompile("^Service not running\n\nNeeds action\n.*\n +no monitor is running.*\n +next: ebb run monitor\n" +
-		" +note: or run `ebb run all`;\n +with Docker Compose, run `docker compose up --detach --no-deps monitor`\n +help: .*\n\n")
+		" +note: or run `ebb run all`;\n +with Docker Compose, run `docker compose up --detach --no-deps monitor`;\n" +
+		" +if Ebb runs as one program, .*\n +help: .*\n\n")
 	a.ebb.AwaitCLI(func(out string, _ int) bool { return onlyMonitor.MatchString(out) }, "status", "--prune")
 
 	a.text("UPDATE ebb.database_identities SET timeline = timeline + 1 RETURNING ''")

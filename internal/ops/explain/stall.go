@@ -148,7 +148,8 @@ const startHandler = "start the program that registers the handler with `consume
 
 // StartHint returns the suggestion to start a service.
 func StartHint(service string) suggest.Fix {
-	return suggest.Start(service).WithNote("or run " + suggest.Start(heartbeat.All).Code()).AddNote(suggest.WithCompose(service))
+	fix := suggest.Start(service).WithNote("or run " + suggest.Start(heartbeat.All).Code()).AddNote(suggest.WithCompose(service))
+	return fix.AddNote("if Ebb runs as one program, start that, which Compose calls `" + heartbeat.All + "`")
 }
 
 // ResumeChoice returns the choice whether to resume something that an operator has paused.
