@@ -126,6 +126,7 @@ func (a *Auditor) runTurn(ctx context.Context, source string) error {
 		return err
 	}
 	defer s.close(ctx)
+	s.pacer.until = time.Now().Add(a.interval)
 	t := &turn{stream: s, interval: a.interval, stallAfter: a.stallAfter()}
 	since := latest(mappedAt, time.Now().Add(-DefaultWindow))
 	if err := t.run(ctx, since); !errors.Is(err, errAwaitsRecovery) {

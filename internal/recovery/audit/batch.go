@@ -174,6 +174,7 @@ func (s *stream) collect(ctx context.Context, clauses string, args []any) (b bat
 		return nil
 	}
 	err = s.readRows(ctx, clauses, args, func(r *row) error {
+		s.pacer.pace(ctx)
 		b.read++
 		b.last = r.position
 		if !r.foreign {

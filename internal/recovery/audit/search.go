@@ -166,6 +166,7 @@ func (q *search) pendingTopics() []string {
 func (s *stream) readEvents(ctx context.Context, names []string, since time.Time, each func(Event, *kgo.Record) error) error {
 	visit := func(record *kgo.Record) error {
 		s.records++
+		s.pacer.pace(ctx)
 		e, err := s.table.eventOf(ctx, record)
 		if errors.Is(err, inbox.ErrNoEvent) {
 			return nil

@@ -27,6 +27,7 @@ import (
 // stream is an open connection to an outbox table and to the topics that its rows go to.
 type stream struct {
 	Config
+	pacer pacer
 	// source is the aggregate type of the source, or "" for Ebb's own outbox.
 	source string
 	// tableName is for messages, and identifier for statements.
