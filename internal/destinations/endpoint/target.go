@@ -27,7 +27,10 @@ type target struct {
 
 func newTarget(s, latest *config.Spec, c sagastore.Claimed, request render.Request) target {
 	t := target{Claimed: c, request: request, spec: s, pinned: s.Call(c.Dir, c.Route)}
-	t.latest = cmp.Or(latest.SameCall(s, c.Dir, c.Route), t.pinned)
+	t.latest = t.pinned
+	if latest.Hash != s.Hash { // comparing a call with itself costs nothing, unlike comparing it with a copy
+		t.latest = cmp.Or(latest.SameCall(s, c.Dir, c.Route), t.pinned)
+	}
 	return t
 }
 
