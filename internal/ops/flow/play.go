@@ -9,6 +9,8 @@ import (
 	"strings"
 	"time"
 
+	"github.com/jackc/pgx/v5"
+
 	"github.com/ebbline/ebb/internal/destinations/config"
 	"github.com/ebbline/ebb/internal/destinations/dryrun"
 	"github.com/ebbline/ebb/internal/destinations/endpoint"
@@ -121,7 +123,7 @@ type player struct {
 	idle time.Duration
 	// attempt is the latest attempt of an endpoint.
 	attempt *attempt
-	// dueIn holds the time until the next step of a queue is due, as of the last turn. It is negative if there is none.
+	// dueIn holds the time until the next step of a queue is due, as of the last turn. It is negative or absent if there is none.
 	dueIn map[queue]time.Duration
 }
 
@@ -285,7 +287,8 @@ func (p *player) timeUntil(call config.FlowCall, delays []Delay) (wait time.Dura
 	if isPending && purpose != "poll" && purpose != "lookup" {
 		return 0, false
 	}
-	return p.dueIn[q], p.dueIn[q] >= 0
+	wait, isFilled := p.dueIn[q]
+	return wait, isFilled && wait >= 0
 }
 
 // latestCall returns the latest call in a queue that matches, or nil.
@@ -328,22 +331,59 @@ func (p *player) takeTurn(ctx context.Context) (progressed bool, err error) {
 	if err != nil {
 		return false, err
 	}
-	progressed = swept.Started > 0
-	var claims []sagastore.Claimed
-	for _, d := range p.project.Destinations {
-		for _, dir := range directions {
-			batch, err := p.claimDueStep(ctx, d, dir)
-			if err != nil {
-				return false, err
-			}
-			claims = append(claims, batch.Claimed...)
-			progressed = progressed || batch.More
-		}
+	claims, wereDue, err := p.claimDueSteps(ctx)
+	if err != nil {
+		return false, err
 	}
 	for _, c := range claims {
 		if err := p.call(ctx, c); err != nil {
 			return false, err
 		}
 	}
-	return progressed, nil
+	return swept.Started > 0 || wereDue, nil
+}
+
+// claimDueSteps claims at most one step from each queue, and reports whether any was due. Most queues are empty, and asking
+// each of them in each turn would take quadratic time.
+func (p *player) claimDueSteps(ctx context.Context) (claims []sagastore.Claimed, wereDue bool, err error) {
+	clear(p.dueIn)
+	filled, err := p.filledQueues(ctx)
+	if err != nil {
+		return nil, false, err
+	}
+	for _, d := range p.project.Destinations {
+		for _, dir := range directions {
+			if !slices.Contains(filled, queue{d.Name, dir}) {
+				continue
+			}
+			batch, err := p.claimDueStep(ctx, d, dir)
+			if err != nil {
+				return nil, false, err
+			}
+			if !batch.More {
+				continue
+			}
+			claims = append(claims, batch.Claimed...)
+			wereDue = true
+			filled, err = p.filledQueues(ctx) // a skipped step releases those after it
+			if err != nil {
+				return nil, false, err
+			}
+		}
+	}
+	return claims, wereDue, nil
+}
+
+// filledQueues returns the queues that have a step, whether or not it is due.
+func (p *player) filledQueues(ctx context.Context) ([]queue, error) {
+	const query = "SELECT DISTINCT destination, direction FROM ebb.steps WHERE " + sagastore.QueuedSQL
+	rows, _ := p.Pool.Query(ctx, query) // CollectRows returns the error
+	return pgx.CollectRows(rows, func(row pgx.CollectableRow) (q queue, err error) {
+		var direction string
+		if err := row.Scan(&q.destination, &direction); err != nil {
+			return q, err
+		}
+		q.dir, err = saga.ParseDirection(direction)
+		return q, err
+	})
 }

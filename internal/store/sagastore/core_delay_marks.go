@@ -11,11 +11,13 @@ import (
 // Conditions on a row of ebb.steps. A step that awaits a claim is in one of two queues, each with its own index. A
 // condition on the state alone matches neither index.
 const (
+	// QueuedSQL selects the steps of both queues.
+	QueuedSQL = "state IN ('READY', 'RESOLVING')"
 	// RegularQueueSQL matches the index steps_due.
-	RegularQueueSQL = "state IN ('READY', 'RESOLVING') AND (NOT delayed OR first_attempt_at IS NOT NULL)"
+	RegularQueueSQL = QueuedSQL + " AND (NOT delayed OR first_attempt_at IS NOT NULL)"
 	// delayQueueSQL matches the index steps_delayed. Millions of its steps may be asleep, so a query must bound
 	// next_attempt_at or stop early.
-	delayQueueSQL = "state IN ('READY', 'RESOLVING') AND delayed AND first_attempt_at IS NULL"
+	delayQueueSQL = QueuedSQL + " AND delayed AND first_attempt_at IS NULL"
 	// DueAfterDelaySQL selects the due steps of the delay queue. To use the index, add a condition on the destination.
 	DueAfterDelaySQL = delayQueueSQL + " AND direction = 'do' AND next_attempt_at <= statement_timestamp()"
 	// AllDueAfterDelaySQL selects the due steps of every destination's delay queue.
