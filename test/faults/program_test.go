@@ -190,9 +190,9 @@ func TestProgram_ExitsIfCallOutlastsRecovery(t *testing.T) {
 	o.check(o)
 }
 
-// startPrograms is like startReplicas, for a program with a handler inside.
+// startPrograms is like startReplicas, for a program with a handler inside and without a registry.
 func startPrograms(t *testing.T, release string, replicas int) *operator {
-	return startReplicas(t, replicas, harmless, func(in *installation) {
+	return startReplicas(t, replicas, harmless, withoutRegistry, func(in *installation) {
 		in.release = release
 		require.NoError(t, os.WriteFile(filepath.Join(in.dir, "consumers", "payment.yaml"), []byte(paymentHandlerFile), 0o644))
 		in.editFiles("consumers/voucher.yaml", "timeout: 5s", "timeout: 30s") // a busy machine must not leave one in doubt
