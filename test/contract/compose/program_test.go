@@ -189,6 +189,7 @@ func (p *program) testChange(t *testing.T) {
 	require.Error(t, err, out)
 	require.Contains(t, out, "input.order is not a field of charge.Input")
 	require.NotContains(t, out, "Migrating")
+	require.Contains(t, out, "then run: "+deployScript+"\n")
 	p.run(t, "docker compose up --detach --wait") // must not start the refused image
 	require.Equal(t, containers, p.run(t, listContainers))
 	require.Equal(t, registered, p.run(t, "ebb destination show charge"))
