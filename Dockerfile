@@ -47,8 +47,7 @@ ENTRYPOINT ["/usr/local/bin/ledger"]
 FROM gcr.io/distroless/static-debian12:nonroot
 COPY --from=build /out/ebb /usr/local/bin/ebb
 COPY --from=build /src/LICENSE /out/THIRD_PARTY_LICENSES.txt /usr/share/doc/ebb/
-# The only writable directory. It holds the simulator's ledger and the schema cache, which lets
-# services start while the registry is down.
+# The only writable directory. It holds the simulator's ledger.
 COPY --from=build --chown=65532:65532 /out/data /var/lib/ebb
 # Source files are mounted at sources, destination files at consumers and secret files below
 # secrets, so relative paths resolve as they do in a checkout.

@@ -6,8 +6,8 @@ image: "ebb:local"
 # The names of the Secrets with which to pull images.
 imagePullSecrets: []
 
-# The environment variables of every pod; see docs/reference/configuration.md. EBB_BROKERS and
-# EBB_REGISTRY_URL are required. Set EBB_CONNECT_URL to stream your sources with Debezium instead of the relay.
+# The environment variables of every pod; see docs/reference/configuration.md. EBB_BROKERS is required, and so is
+# EBB_REGISTRY_URL unless EBB_EVENT_FORMAT is json. Set EBB_CONNECT_URL to stream your sources with Debezium instead of the relay.
 # Each value is a string, or has the form { valueFrom: { configMapKeyRef: { name: kafka, key: brokers } } }.
 env: {}
 

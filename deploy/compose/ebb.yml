@@ -232,7 +232,9 @@ services:
     <<: *ebb
     restart: on-failure:3
     command: [admin, migrate, --partitions=12, --wait=5m]
-    environment: *owner-env
+    environment:
+      <<: *owner-env
+      EBB_EVENT_FORMAT: ${EBB_EVENT_FORMAT:-}
     env_file: [*source-settings, *encryption-key]
     volumes: [*source-secrets]
     # Compose waits in silence, whereas the command says which server it is waiting for.

@@ -155,6 +155,7 @@ func TestValues_AreRejected(t *testing.T) {
 		"resources.consumer.limits.cpu=1":    "consumer",
 		"handlers.invoices.replicas=1":       "image",
 		"env.EBB_BROKERS=":                   "EBB_BROKERS",
+		"env.EBB_EVENT_FORMAT=avro":          "EBB_REGISTRY_URL",
 		"env.EBB_DSN=postgres://ebb:s3cret@": "put the connection strings in the Secret",
 		"files.consumers.echo=text":          "remove either",
 		"console.ingress.host=example.com":   "requires console.usersSecret",

@@ -143,7 +143,6 @@ resources:
 securityContext:
   {{- toYaml $values.securityContext | nindent 2 }}
 volumeMounts:
-  - { name: data, mountPath: /var/lib/ebb }
   {{- range $i, $secret := include "ebb.secrets" (dict "pod" . "kind" "files") | fromJsonArray }}
   - { name: secrets-{{ $i }}, mountPath: /etc/ebb/secrets/{{ $secret.group }}, readOnly: true }
   {{- end }}
@@ -181,7 +180,7 @@ takes pod, and env or files as kind.
 
 {{- define "ebb.env" -}}
 {{- $values := .root.Values }}
-{{- $env := dict "EBB_SCHEMA_FILE" "/var/lib/ebb/schemas.json" "EBB_REQUIRE_BY" "true" }}
+{{- $env := dict "EBB_REQUIRE_BY" "true" }}
 {{- if .service }}
   {{- $env = mergeOverwrite $env (dict "EBB_OPS" "0.0.0.0:8081" "EBB_LOG_JSON" "true") }}
 {{- end }}
@@ -269,8 +268,6 @@ lifecycle:
 {{- end }}
 
 {{- define "ebb.volumes" -}}
-- name: data
-  emptyDir: { sizeLimit: 64Mi }
 {{- range $i, $secret := include "ebb.secrets" (dict "pod" . "kind" "files") | fromJsonArray }}
 - name: secrets-{{ $i }}
   secret: { secretName: {{ $secret.name | quote }} }
