@@ -41,7 +41,8 @@ undo. See docs/reference/destination-tests.md.
 
 With --deployment=sources or --deployment=destinations, it also exits 1 if services with this environment could not
 serve one of them, or if "ebb apply" would refuse a destination's move to another event or its change between HTTP and
-Go. The Helm chart and deploy/compose/deploy run both before they change any service.
+Go. If EBB_USERS is set, it checks that file too. The Helm chart and deploy/compose/deploy run both before they change
+any service.
 
 Examples:
 

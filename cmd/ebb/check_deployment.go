@@ -7,6 +7,7 @@ import (
 
 	"github.com/ebbline/ebb/cmd/internal/cmderr"
 	"github.com/ebbline/ebb/cmd/internal/dial"
+	"github.com/ebbline/ebb/internal/console/signin"
 	"github.com/ebbline/ebb/internal/destinations/config"
 	"github.com/ebbline/ebb/internal/ops/apply"
 	"github.com/ebbline/ebb/internal/process/names"
@@ -15,6 +16,10 @@ import (
 
 // checkDeployment checks that services with this process's environment could serve the sources or the destinations.
 func (c *checkCmd) checkDeployment(e *env, checked apply.Checked) error {
+	// A running process keeps its previous users if their file is invalid, but its replacement would not start.
+	if _, err := signin.NewGate(signin.Config{UsersFile: os.Getenv("EBB_USERS"), Logger: e.log}); err != nil {
+		return fmt.Errorf("EBB_USERS: %w", err)
+	}
 	r, err := e.openReaderFromEnvironment()
 	if err != nil {
 		return err

@@ -37,3 +37,16 @@ func TestCheckDeployment_AcceptsOldRulesOnlyInUnchangedFiles(t *testing.T) {
 	require.Equal(t, exitUsage, status)
 	require.Contains(t, stderr, problem)
 }
+
+func TestCheckDeployment_RejectsUsersThatWouldKeepEbbFromStarting(t *testing.T) {
+	t.Setenv("EBB_DSN", testkit.DB(t, sagastore.Migrate))
+	t.Setenv("EBB_USERS", "users.yaml")
+	t.Chdir(t.TempDir())
+	flowtest.Files{"sources/trip.yaml": "{ aggregate: trip, topic: trips }", "users.yaml": "users: [{ name: ada, role: admin }]"}.Write(t, ".")
+	requireExit(t, exitOK, "check", "--deployment=destinations")
+
+	flowtest.Files{"users.yaml": "users: [{ name: ada, role: amdin }]"}.Write(t, ".")
+	status, _, stderr := ebb(t, "check", "--deployment=destinations")
+	require.NotEqual(t, exitOK, status)
+	require.Contains(t, stderr, "users[0].role")
+}
