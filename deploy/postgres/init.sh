@@ -1,6 +1,7 @@
 #!/bin/bash
 # Creates the databases and login roles when the postgres image initializes its data directory. Each
 # password is read from its variable, or from the file named by the same variable with a _FILE suffix.
+# It is safe to run again.
 set -euo pipefail
 for name in {EBB,PIPELINE,CONSOLE,CDC,REGISTRY}_DB_PASSWORD; do
   file=${name}_FILE
@@ -18,7 +19,7 @@ SET log_statement = none;
 SET log_min_duration_statement = -1;
 SET log_min_error_statement = panic;
 
-CREATE ROLE registry LOGIN PASSWORD :'registry';
-CREATE DATABASE registry OWNER registry;
+SELECT format('CREATE ROLE registry LOGIN PASSWORD %L', :'registry') WHERE to_regrole('registry') IS NULL \gexec
+SELECT 'CREATE DATABASE registry OWNER registry' WHERE NOT EXISTS (SELECT FROM pg_database WHERE datname = 'registry') \gexec
 REVOKE CONNECT ON DATABASE registry FROM PUBLIC;
 SQL

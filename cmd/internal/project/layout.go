@@ -59,22 +59,29 @@ func ChooseLayout(dir string, requested Layout) (Layout, error) {
 			needed = append(needed, deploy.Dir)
 		}
 	}
-	if !hasProgram && !layout.Separate {
-		needed = append(needed, "Dockerfile", ".dockerignore", handlersDir)
-	}
 	if layout.Chart && !present.Chart {
 		needed = append(needed, "Chart.yaml", "templates", "values.yaml", "values.schema.json", ".helmignore")
 	}
 	if layout.Schemas && !present.Schemas {
 		needed = append(needed, path.Dir(jsonschema.Dir))
 	}
-	for _, name := range needed {
+	if err := checkAbsent(dir, "move it, or move the project to a directory of its own", needed...); err != nil {
+		return Layout{}, err
+	}
+	if hasProgram || layout.Separate {
+		return layout, nil
+	}
+	return layout, checkAbsent(dir, "move it, or pass --separate to deploy your own program beside Ebb", "Dockerfile", ".dockerignore", handlersDir)
+}
+
+// checkAbsent returns a usage error with the advice if dir has one of the names.
+func checkAbsent(dir, advice string, names ...string) error {
+	for _, name := range names {
 		if exists(dir, name) {
-			return Layout{}, cmderr.Usage(fmt.Errorf("%s already exists, and is not Ebb's, so nothing was written; "+
-				"move it, or move the project to a directory of its own", filepath.Join(dir, name)))
+			return cmderr.Usage(fmt.Errorf("%s already exists, and is not Ebb's, so nothing was written; %s", filepath.Join(dir, name), advice))
 		}
 	}
-	return layout, nil
+	return nil
 }
 
 func isProject(dir string) bool { return exists(dir, apply.SourceDir) }
