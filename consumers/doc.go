@@ -5,9 +5,9 @@
 // idempotency key, stored results, retries, rate limits, compensation in reverse order, replay and
 // the console.
 //
-// Ebb's supported Go APIs are this package, [github.com/ebbline/ebb/consumers/consumertest], which
-// tests handlers, and [github.com/ebbline/ebb/producer/outbox]. The other packages are its
-// implementation, and can change in any release.
+// Package [github.com/ebbline/ebb] runs handlers inside Ebb, and package
+// [github.com/ebbline/ebb/consumers/consumertest] tests them. Ebb's only other supported Go API is
+// [github.com/ebbline/ebb/producer/outbox]. The rest is its implementation, and can change in any release.
 //
 // # Getting started
 //
@@ -59,7 +59,10 @@
 //
 //	client := consumers.NewClient(consumers.Config{})
 //	consumers.Add(client, "payments", Payments{})
-//	err := client.Run(ctx)
+//	err := ebb.Run(ctx, client)
+//
+// That program also runs all of Ebb's services. To serve only the handlers, in a process of their
+// own, call [Client.Run] instead.
 //
 // The zero [Config] reads addresses from the environment or from a local `ebb up` (`make run`). If
 // the program runs outside that directory, set EBB_DATA to the path of .ebb. Your program makes

@@ -15,7 +15,7 @@ import (
 	"go.yaml.in/yaml/v3"
 )
 
-var supportedPackages = []string{"consumers", "consumers/consumertest", "producer/outbox"}
+var supportedPackages = []string{".", "consumers", "consumers/consumertest", "producer/outbox"}
 
 // Go lets other modules import any package outside internal, so only its comment can warn them.
 func TestLayout_UnsupportedPackagesSaySo(t *testing.T) {
@@ -72,14 +72,14 @@ func TestLayout_CodeMapListsEveryDirectory(t *testing.T) {
 	_, codeMap, found := strings.Cut(read(t, "ARCHITECTURE.md"), "\n## Code map\n")
 	require.True(t, found)
 	var listed []string
-	for _, row := range regexp.MustCompile("(?m)^\\| `([a-z/]+)` \\|").FindAllStringSubmatch(codeMap, -1) {
+	for _, row := range regexp.MustCompile("(?m)^\\| `([a-z/.]+)` \\|").FindAllStringSubmatch(codeMap, -1) {
 		listed = append(listed, row[1])
 	}
 	withCode := map[string]bool{}
-	layer := regexp.MustCompile(`^(internal/)?[^/]+`)
+	layer := regexp.MustCompile(`^(internal/)?[^/]+`) // of a directory
 	for _, name := range repositoryFiles(t) {
 		if path.Ext(name) == ".go" {
-			withCode[layer.FindString(name)] = true
+			withCode[layer.FindString(path.Dir(name))] = true
 		}
 	}
 	require.ElementsMatch(t, slices.Collect(maps.Keys(withCode)), listed)
