@@ -71,7 +71,8 @@ func ChooseLayout(dir string, requested Layout) (Layout, error) {
 	if hasProgram || layout.Separate {
 		return layout, nil
 	}
-	return layout, checkAbsent(dir, "move it, or pass --separate to deploy your own program beside Ebb", "Dockerfile", ".dockerignore", handlersDir)
+	const advice = "move it, or pass --separate to deploy your own program beside Ebb"
+	return layout, checkAbsent(dir, advice, "Dockerfile", ".dockerignore", handlersDir)
 }
 
 // checkAbsent returns a usage error with the advice if dir has one of the names.
