@@ -22,8 +22,10 @@ import (
 // IP address to listen on.
 const apiEnv = "EBB_BENCHMARK_API"
 
-// apiLatency is the API's response time.
-const apiLatency = 5 * time.Millisecond
+// apiLatencyEnv is the environment variable with the API's response time.
+const apiLatencyEnv = "EBB_BENCHMARK_API_LATENCY"
+
+const defaultAPILatency = 5 * time.Millisecond
 
 // ledger counts the API's calls and effects, as recorded by the API or in a program's tables.
 type ledger struct {
@@ -53,13 +55,13 @@ type apiProcess struct {
 	stdin io.Closer
 }
 
-func startAPI(ip string) (*apiProcess, error) {
+func startAPI(ip string, latency time.Duration) (*apiProcess, error) {
 	exe, err := os.Executable()
 	if err != nil {
 		return nil, err
 	}
 	cmd := exec.Command(exe)
-	cmd.Env = append(os.Environ(), apiEnv+"="+ip)
+	cmd.Env = append(os.Environ(), apiEnv+"="+ip, apiLatencyEnv+"="+latency.String())
 	cmd.Stderr = os.Stderr
 	stdin, err := cmd.StdinPipe()
 	if err != nil {
@@ -88,18 +90,18 @@ func (a *apiProcess) stop() {
 }
 
 func (a *apiProcess) ledger(ctx context.Context) (l ledger, err error) {
-	err = a.request(ctx, http.MethodGet, "/ledger", &l)
+	err = requestJSON(ctx, http.MethodGet, a.url+"/ledger", &l)
 	return l, err
 }
 
 // takeFirstCalls returns the time of each customer's first request, and makes the API forget those times.
 func (a *apiProcess) takeFirstCalls(ctx context.Context) (calls map[string]time.Time, err error) {
-	err = a.request(ctx, http.MethodDelete, "/first-calls", &calls)
+	err = requestJSON(ctx, http.MethodDelete, a.url+"/first-calls", &calls)
 	return calls, err
 }
 
-func (a *apiProcess) request(ctx context.Context, method, path string, response any) error {
-	req, err := http.NewRequestWithContext(ctx, method, a.url+path, nil)
+func requestJSON(ctx context.Context, method, url string, response any) error {
+	req, err := http.NewRequestWithContext(ctx, method, url, nil)
 	if err != nil {
 		return err
 	}
@@ -114,13 +116,17 @@ func (a *apiProcess) request(ctx context.Context, method, path string, response 
 // serveAPI prints its address and serves until standard input is closed, which also happens when
 // the parent exits.
 func serveAPI(ctx context.Context) error {
+	latency, err := time.ParseDuration(os.Getenv(apiLatencyEnv))
+	if err != nil {
+		return err
+	}
 	var lc net.ListenConfig
 	ln, err := lc.Listen(ctx, "tcp", net.JoinHostPort(os.Getenv(apiEnv), "0"))
 	if err != nil {
 		return err
 	}
 	fmt.Println("http://" + ln.Addr().String())
-	srv := &http.Server{Handler: newAPI(), ReadHeaderTimeout: 10 * time.Second}
+	srv := &http.Server{Handler: newAPI(latency), ReadHeaderTimeout: 10 * time.Second}
 	go func() {
 		_, _ = io.Copy(io.Discard, os.Stdin)
 		_ = srv.Close()
@@ -137,6 +143,7 @@ func serveAPI(ctx context.Context) error {
 type api struct {
 	fakeapi.API
 	results fakeapi.Results
+	latency time.Duration
 
 	// The API only counts effects, because a list of them would grow during a measurement.
 	mu         sync.Mutex
@@ -144,8 +151,8 @@ type api struct {
 	firstCalls map[string]time.Time // by customer
 }
 
-func newAPI() *api {
-	a := &api{firstCalls: map[string]time.Time{}}
+func newAPI(latency time.Duration) *api {
+	a := &api{latency: latency, firstCalls: map[string]time.Time{}}
 	a.Handler = a.serve
 	return a
 }
@@ -181,7 +188,7 @@ func (a *api) serve(r fakeapi.Request) fakeapi.Response {
 	}
 	a.totals.Calls++
 	response := a.results.Once(r.Key, func() fakeapi.Response { return a.apply(r) })
-	response.Latency = apiLatency
+	response.Latency = a.latency
 	return response
 }
 

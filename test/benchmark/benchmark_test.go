@@ -17,7 +17,7 @@ import (
 
 func TestAPI_CountsEffectOncePerKey(t *testing.T) {
 	t.Parallel()
-	a := newAPI()
+	a := newAPI(defaultAPILatency)
 	ask := func(method, path, key, customer string) int {
 		r := httptest.NewRequestWithContext(t.Context(), method, path, strings.NewReader(`{"customerId":"`+customer+`"}`))
 		r.Header.Set("Idempotency-Key", key)
@@ -37,7 +37,7 @@ func TestAPI_CountsEffectOncePerKey(t *testing.T) {
 
 func TestAPI_ReportsFirstCallOfEachCustomerOnce(t *testing.T) {
 	t.Parallel()
-	a := newAPI()
+	a := newAPI(defaultAPILatency)
 	first := time.Unix(100, 0).UTC()
 	a.noteArrival(`{"orderId":1,"customerId":"a"}`, first)
 	a.noteArrival(`{"orderId":1,"customerId":"a"}`, first.Add(time.Second))
@@ -54,7 +54,7 @@ func TestAPI_ReportsFirstCallOfEachCustomerOnce(t *testing.T) {
 
 func TestAPI_AnswersLookups(t *testing.T) {
 	t.Parallel()
-	a := newAPI()
+	a := newAPI(defaultAPILatency)
 	a.results.Store("1:billing:do", fakeapi.Response{Status: http.StatusOK})
 	a.results.Store("30:billing:do", fakeapi.Response{Status: http.StatusUnprocessableEntity})
 	lookUp := func(key string) *httptest.ResponseRecorder {
@@ -70,7 +70,7 @@ func TestAPI_AnswersLookups(t *testing.T) {
 
 func TestCompare_FailsOnLedgerMismatch(t *testing.T) {
 	t.Parallel()
-	a := newAPI()
+	a := newAPI(defaultAPILatency)
 	a.totals = ledger{Calls: 4, Charged: 1}
 	process := &apiProcess{url: a.Start(t)}
 	require.NoError(t, compare(t.Context(), fakeProgram{ledger: ledger{Calls: 4, Charged: 1}}, process))
@@ -145,7 +145,7 @@ func TestParseOptions(t *testing.T) {
 	o, err = parseOptions([]string{"--rounds", "3", "--quick"})
 	require.NoError(t, err)
 	require.Equal(t, 3, o.rounds)
-	require.Equal(t, "compose", o.scenarios[0].name)
+	require.Equal(t, "restate", o.scenarios[0].name)
 
 	for want, args := range map[string][]string{
 		`unknown scenario "idel"`: {"idel"},

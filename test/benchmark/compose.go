@@ -81,33 +81,41 @@ func measureCompose(ctx context.Context, b *bench, v version) (figures []measure
 
 // observeStack warms up a stack that has just started, and measures it at each rate and then without orders.
 func observeStack(ctx context.Context, b *bench, h *host, s *sample) ([]measurement, error) {
+	figures, err := observeRates(ctx, b, h, s)
+	if err != nil {
+		return nil, err
+	}
+	// The load generator's fetches would add to an idle Kafka's requests.
+	s.sagas.PauseFetchTopics(s.sagas.GetConsumeTopics()...)
+	idle := observeIdle(ctx, h, 3*b.window) // by default, as long as the interval of the health checks
+	return append(figures, idle.idleFigures()...), nil
+}
+
+// observeRates warms up a program whose containers have just started, and measures it at each rate.
+func observeRates(ctx context.Context, b *bench, h *host, p program) ([]measurement, error) {
 	// Kafka and Connect use much more CPU until the JVM has compiled their code.
-	warmUp := startLoad(ctx, h, s, fullLoad)
-	sleep.For(ctx, scaled(b, 2*time.Minute, time.Second))
+	warmUp := startLoad(ctx, h, p, fullLoad)
+	sleep.For(ctx, b.warmUp)
 	warmUp.stop()
 	_, err := h.api.takeFirstCalls(ctx) // later loads reuse the names of the customers
 	if err != nil {
 		return nil, fmt.Errorf("discard the first calls of the warm-up: %w", err)
 	}
-	length := scaled(b, 20*time.Second, time.Second)
-	full, err := observe(ctx, h, s, fullLoad, length)
+	full, err := observe(ctx, h, p, fullLoad, b.window)
 	if err != nil {
 		return nil, err
 	}
 	footprint := footprintFigures(ctx, h)
-	busy, err := observe(ctx, h, s, busyRate, length)
+	busy, err := observe(ctx, h, p, busyRate, b.window)
 	if err != nil {
 		return nil, err
 	}
-	ordinary, err := observe(ctx, h, s, ordinaryRate, 3*length)
+	ordinary, err := observe(ctx, h, p, ordinaryRate, 3*b.window)
 	if err != nil {
 		return nil, err
 	}
-	// The load generator's fetches would be half of an idle Kafka's requests.
-	s.sagas.PauseFetchTopics(s.sagas.GetConsumeTopics()...)
-	idle := observeIdle(ctx, h, 3*length) // as long as the interval of the health checks
 	paced := slices.Concat(ordinary.pacedFigures(ordinaryRate), busy.pacedFigures(busyRate))
-	return slices.Concat(paced, full.fullLoadFigures(), footprint, idle.idleFigures()), nil
+	return slices.Concat(paced, full.fullLoadFigures(), footprint), nil
 }
 
 // footprintFigures returns the connections and the memory of a stack that has just been at full load.
@@ -189,29 +197,36 @@ func startComposeWith(ctx context.Context, h *host, api string, overrides ...str
 			return nil, err
 		}
 	}
-	kafkaPort, err := freePort() // the broker advertises it, so Docker cannot choose it
-	if err != nil {
+	h.env = append(h.env, "EBB_IMAGE="+project)
+	if err := h.composeUp(ctx, overrides); err != nil {
 		return nil, err
 	}
+	return connectCompose(ctx, h)
+}
+
+// composeUp starts the given services, or all, in a Compose project that is removed when the run finishes.
+func (h *host) composeUp(ctx context.Context, overrides []string, services ...string) error {
+	kafkaPort, err := freePort() // the broker advertises it, so Docker cannot choose it
+	if err != nil {
+		return err
+	}
+	h.broker = fmt.Sprint("127.0.0.1:", kafkaPort)
 	files := strings.Join(append([]string{"docker-compose.yml"}, overrides...), ":")
-	h.env = append(h.env, "COMPOSE_PROJECT_NAME="+project, "COMPOSE_FILE="+files, "EBB_IMAGE="+project, "EBB_NAMESPACE=",
+	h.env = append(h.env, "COMPOSE_PROJECT_NAME="+filepath.Base(h.dir), "COMPOSE_FILE="+files, "EBB_NAMESPACE=",
 		"POSTGRES_PASSWORD=postgres", fmt.Sprint("KAFKA_PORT=", kafkaPort))
 	for _, name := range []string{"EBB", "CONSOLE", "SIMULATOR", "POSTGRES", "CONNECT", "REGISTRY"} {
 		h.env = append(h.env, name+"_PORT=0")
 	}
 	h.cleanup(func() { _, _ = h.docker(context.WithoutCancel(ctx), "compose", "down", "--volumes", "--timeout", "0") })
 	started := time.Now()
-	if _, err := h.docker(ctx, "compose", "up", "--detach", "--wait", "--no-build"); err != nil {
-		return nil, err
+	if _, err := h.docker(ctx, append([]string{"compose", "up", "--detach", "--wait", "--no-build"}, services...)...); err != nil {
+		return err
 	}
 	h.startup = time.Since(started)
-	if err := h.findContainers(ctx); err != nil {
-		return nil, err
-	}
-	return connectCompose(ctx, h, kafkaPort)
+	return h.findContainers(ctx)
 }
 
-func connectCompose(ctx context.Context, h *host, kafkaPort int) (program, error) {
+func connectCompose(ctx context.Context, h *host) (program, error) {
 	postgres, err := h.docker(ctx, "compose", "port", "postgres", "5432")
 	if err != nil {
 		return nil, err
@@ -226,7 +241,7 @@ func connectCompose(ctx context.Context, h *host, kafkaPort int) (program, error
 		return nil, err
 	}
 	return connectSample(ctx, h, runfile.File{
-		Brokers:   []string{fmt.Sprint("127.0.0.1:", kafkaPort)},
+		Brokers:   []string{h.broker},
 		Registry:  []string{"http://" + registry + "/apis/ccompat/v7"},
 		Variables: map[string]string{"SAMPLE_DSN": server + "/orders"},
 	})

@@ -31,6 +31,8 @@ type host struct {
 	env  []string // added to the environment of ebb
 
 	apiHost    string         // IP address on which the API listens
+	apiLatency time.Duration  // the API's response time
+	broker     string         // address of the Compose stack's Kafka
 	api        *apiProcess    // set by runProgram
 	containers map[string]int // process that runs each Compose service and its health checks
 	startup    time.Duration  // that `docker compose up` took
@@ -63,7 +65,7 @@ func (b *bench) withBareHost(ctx context.Context, run func(context.Context, *hos
 	defer func() { _ = os.RemoveAll(dir) }()
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
-	h := &host{ebb: b.current, sync: !b.quick, dir: dir, apiHost: "127.0.0.1", fail: cancel}
+	h := &host{ebb: b.current, sync: !b.quick, dir: dir, apiHost: "127.0.0.1", apiLatency: b.apiLatency, fail: cancel}
 	defer func() {
 		for _, cleanup := range slices.Backward(h.cleanups) {
 			cleanup()

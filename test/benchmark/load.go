@@ -14,7 +14,7 @@ import (
 	"github.com/ebbline/ebb/internal/process/sleep"
 )
 
-// program is a system under test, either Ebb or the baseline worker pool.
+// program is a system under test, such as Ebb, Restate or the plain pool.
 type program interface {
 	// order creates an order and waits for any order to finish, not necessarily the same one. It returns the time
 	// at which the creation was committed.
@@ -33,7 +33,7 @@ type starter func(ctx context.Context, h *host, api string) (program, error)
 
 // runProgram starts the API and a program, calls run, and compares their ledgers.
 func runProgram(ctx context.Context, h *host, start starter, run func(program) error) error {
-	api, err := startAPI(h.apiHost)
+	api, err := startAPI(h.apiHost, h.apiLatency)
 	if err != nil {
 		return err
 	}

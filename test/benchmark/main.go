@@ -52,6 +52,9 @@ type options struct {
 	json             string
 	ebb              string // absolute path of a binary, or "" to build one
 	baselineRevision string
+	apiLatency       time.Duration
+	// warmUp and window are the lengths of the phases of a run in containers.
+	warmUp, window time.Duration
 
 	// These are set by prepareVersions. baseline may be nil.
 	current  version
@@ -66,10 +69,15 @@ func parseOptions(args []string) (o options, err error) {
 	flags.StringVar(&o.json, "json", "", "also write the report to `file` as JSON")
 	flags.Func("ebb", "use the ebb binary at `path` instead of building one", binaryFlag(&o.ebb))
 	flags.StringVar(&o.baselineRevision, "baseline", "", "alternate with the Git `revision`, which must have the same sample schema")
+	flags.DurationVar(&o.apiLatency, "api-latency", defaultAPILatency, "response time of the sample's APIs")
+	flags.DurationVar(&o.warmUp, "warm-up", 2*time.Minute, "time at full load before a run in containers is measured")
+	flags.DurationVar(&o.window, "window", 20*time.Second, "time for which such a run is measured at each rate; tripled at the lowest")
 	_ = flags.Parse(args) // exits on error
 	if o.quick {
 		o.rounds = 1
-		_ = flags.Parse(args) // restores an explicit --rounds
+		o.warmUp = time.Second
+		o.window = time.Second
+		_ = flags.Parse(args) // restores the explicit values
 	}
 	o.scenarios, err = selectScenarios(flags.Args())
 	if err != nil {

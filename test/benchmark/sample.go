@@ -28,6 +28,13 @@ type sample struct {
 	copiedCalls int
 }
 
+// ordersInFlight is the number of open orders at full load.
+const ordersInFlight = 1000
+
+// finishedInterval is how often the load generator asks which orders have finished. Asking costs CPU on the machine
+// being measured. Latency is read from the service's table, so it does not include this wait.
+const finishedInterval = 200 * time.Millisecond
+
 // startSample runs the sample in one process.
 func startSample(ctx context.Context, h *host, api string) (program, error) {
 	h.env = append(h.env, destinationURLs(api)...)
@@ -82,9 +89,8 @@ func connectSample(ctx context.Context, h *host, at runfile.File) (program, erro
 		return nil, err
 	}
 	s.store = postgres.New(postgres.Config{Pool: s.orders, Encoder: schemas.NewCodec(registry)})
-	// Large fetches use less CPU on the machine being measured.
 	s.sagas, err = kgo.NewClient(kgo.SeedBrokers(at.Brokers...), kgo.ConsumeTopics(names.Default.Topic(schemas.AggregateSaga)),
-		kgo.ConsumeStartOffset(kgo.NewOffset().AtStart()), kgo.FetchMinBytes(32<<10), kgo.FetchMaxWait(20*time.Millisecond))
+		kgo.ConsumeStartOffset(kgo.NewOffset().AtStart()), kgo.FetchMinBytes(1<<20), kgo.FetchMaxWait(finishedInterval))
 	if err != nil {
 		return nil, err
 	}
@@ -115,18 +121,18 @@ func (s *sample) watch(ctx context.Context) {
 }
 
 // create commits an order and its event.
-func (s *sample) create(ctx context.Context, customer string) error {
+func (s *sample) create(ctx context.Context, customer string) (order.Order, error) {
 	amount, err := order.ParseAmount(orderAmount, 2)
 	if err != nil {
-		return err
+		return order.Order{}, err
 	}
 	n := order.New{CustomerID: customer, Amount: amount, Currency: "USD", ShippingType: order.Domestic}
-	_, err = s.store.Create(ctx, n, order.Request{})
-	return err
+	created, err := s.store.Create(ctx, n, order.Request{})
+	return created.Order, err
 }
 
 func (s *sample) order(ctx context.Context, customer string) (committed time.Time, err error) {
-	if err := s.create(ctx, customer); err != nil {
+	if _, err := s.create(ctx, customer); err != nil {
 		return time.Time{}, err
 	}
 	committed = time.Now()
@@ -147,7 +153,7 @@ func (s *sample) awaitFinished(ctx context.Context) error {
 	}
 }
 
-func (*sample) open() int { return 1000 }
+func (*sample) open() int { return ordersInFlight }
 
 func (s *sample) table() (*pgxpool.Pool, string) { return s.orders, "orders.orders" }
 

@@ -14,10 +14,10 @@ type scenario struct {
 }
 
 // defaultScenarios run if none is named.
-var defaultScenarios = []string{"compose", "embedded"}
+var defaultScenarios = []string{"restate", "compose", "embedded"}
 
 // pairedScenarios can compare Ebb with a baseline.
-var pairedScenarios = []string{"compose", "embedded", "sample-storage"}
+var pairedScenarios = []string{"compose", "one-program", "embedded", "sample-storage"}
 
 var scenarios = []scenario{
 	{"hot-aggregate", "100 orders behind an aggregate whose calls are slow or throttled", hotAggregate},
@@ -38,6 +38,8 @@ var scenarios = []scenario{
 	{"compose", "latency, CPU per container and throughput of the Compose stack; needs Docker on Linux (default)", compose},
 	{"compose-relay", "the same without Debezium", composeRelay},
 	{"compose-all", "the same with `ebb run all`, taking turns with the Compose stack", composeAll},
+	{"one-program", "the same under load, with the sample's handler inside a program that runs Ebb", oneProgram},
+	{"restate", "that program, taking turns with Restate behind Debezium and called directly; needs npm (default)", restate},
 	{"compose-million", "the Compose stack with a million finished orders; needs 15 GB of disk", composeMillion},
 }
 

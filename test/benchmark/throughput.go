@@ -140,7 +140,10 @@ func createBacklog(ctx context.Context, s *sample, pid, orders int) error {
 	var writers errgroup.Group
 	writers.SetLimit(32)
 	for n := range int64(orders) {
-		writers.Go(func() error { return s.create(ctx, customer(n+1)) })
+		writers.Go(func() error {
+			_, err := s.create(ctx, customer(n+1))
+			return err
+		})
 	}
 	return writers.Wait()
 }
