@@ -10,10 +10,10 @@ for name in {EBB,PIPELINE,CONSOLE,CDC,REGISTRY}_DB_PASSWORD; do
   export "${name?}"
 done
 
-psql --no-psqlrc --username "$POSTGRES_USER" --dbname postgres --file "$(dirname "${BASH_SOURCE[0]}")/roles.psql"
+psql --no-psqlrc --username "${POSTGRES_USER:-postgres}" --dbname postgres --file "$(dirname "${BASH_SOURCE[0]}")/roles.psql"
 
 # The schema registry keeps its data on the same server.
-psql -v ON_ERROR_STOP=1 --no-psqlrc --username "$POSTGRES_USER" --dbname postgres -v registry="$REGISTRY_DB_PASSWORD" <<'SQL'
+psql -v ON_ERROR_STOP=1 --no-psqlrc --username "${POSTGRES_USER:-postgres}" --dbname postgres -v registry="$REGISTRY_DB_PASSWORD" <<'SQL'
 -- Keeps passwords out of the server's log.
 SET log_statement = none;
 SET log_min_duration_statement = -1;
