@@ -41,6 +41,7 @@ func TestStoredData_OpensAfterUpgrade(t *testing.T) {
 	in.stopAll(in.earlier)
 
 	in.logf("migrating with the later version")
+	require.Contains(t, in.later.With(harness.JSONEvents).Run(harness.ExitUsage, "admin", "migrate"), "cannot change to JSON")
 	in.later.AwaitCLI(func(_ string, code int) bool { return code != harness.ExitRejected }, "admin", "migrate") // one was killed
 	in.later.migrateAndApply()
 	require.Equal(t, describeSchema(t, testkit.Pool(t, testkit.DB(t, sagastore.Migrate))), describeSchema(t, in.db))

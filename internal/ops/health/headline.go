@@ -38,7 +38,7 @@ var headlines = map[inspect.Code]wording.Headline{
 	TopicSetting:        {Title: "Unsafe topic setting", Detail: "{} may lose or reject events"},
 	TopicReplication:    {Title: "Too few replicas", Detail: "{} would not survive the loss of a broker"},
 	TopicExpiring:       {Title: "Events about to expire", Detail: "Kafka will soon delete unread events from {}"},
-	RegistryUnreachable: {Title: "Schema registry unreachable", Detail: "events that need a schema have to wait"},
+	RegistryUnreachable: {Title: "Schema registry unreachable", Detail: "events with a new schema have to wait"},
 	RegistrySchemas:     {Title: "Schemas unusable", Detail: "the schema registry does not match this release"},
 
 	gapCode(cdc.SlotLost):       {Title: eventsMissing, Detail: "{} has lost its place in the database's log"},
