@@ -43,6 +43,9 @@ var proseExemptions = map[string][]string{
 		"internal/ops/health/summary.go:Summary",
 		"internal/store/sagastore/steps_deliver_guard.go:audit",
 	},
+	"the text is a code in a released migration, which earlier builds print": {
+		"internal/store/sagastore/release.go:CheckRelease",
+	},
 	"it looks for text that a user has supplied": {
 		"internal/console/timeline.go:addCanceled",         // the reason in a cancel event, after its label
 		"internal/destinations/dryrun/testfile.go:Compare", // the reason that a test file expects

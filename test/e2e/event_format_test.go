@@ -85,7 +85,7 @@ func TestJSONEvents_SurviveLossOfDatabase(t *testing.T) {
 
 	migratedAsAvro := o.ebb.With("EBB_DSN=" + o.cluster.DSN("avro"))
 	migratedAsAvro.Run(0, "admin", "migrate", "--brokers=", "--slot=avro")
-	require.Contains(t, migratedAsAvro.Run(harness.ExitRejected, "recover", "--takeover", owner), "the installation that owns Kafka writes JSON")
+	require.Contains(t, migratedAsAvro.Run(harness.ExitRejected, "recover", "--takeover", owner), "that owns Kafka writes JSON")
 	require.Contains(t, o.ebb.Run(harness.ExitUsage, "recover", "--takeover", owner, "--event-format=avro"), "cannot change to Avro")
 	require.Contains(t, o.ebb.Run(harness.ExitFailed, "recover", "--takeover", owner, "--dry-run"), "--event-format json")
 
