@@ -15,6 +15,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/ebbline/ebb/internal/parse/timetext"
 	"github.com/ebbline/ebb/test/fakeapi"
 )
 
@@ -116,7 +117,7 @@ func requestJSON(ctx context.Context, method, url string, response any) error {
 // serveAPI prints its address and serves until standard input is closed, which also happens when
 // the parent exits.
 func serveAPI(ctx context.Context) error {
-	latency, err := time.ParseDuration(os.Getenv(apiLatencyEnv))
+	latency, err := timetext.ParseDuration(os.Getenv(apiLatencyEnv))
 	if err != nil {
 		return err
 	}

@@ -45,7 +45,9 @@ func startRestateBehindDebezium(ctx context.Context, h *host, api string) (progr
 	if err := h.register(ctx, "restate", "9070", "/kafka-clusters", cluster); err != nil {
 		return nil, err
 	}
-	subscription := object{"source": "kafka://main/" + topic, "sink": "service://Order/Run", "options": object{"auto.offset.reset": "earliest"}}
+	subscription := object{
+		"source": "kafka://main/" + topic, "sink": "service://Order/Run", "options": object{"auto.offset.reset": "earliest"},
+	}
 	return s, h.register(ctx, "restate", "9070", "/subscriptions", subscription)
 }
 
