@@ -140,7 +140,8 @@ func testRejectedOrderTrace(t *testing.T, setting string) {
 	c := startCollector(t)
 	sim := harness.StartSim(t)
 	sim.Change(simulator.Settings{Rejections: map[string]simulator.Rate{simulator.Billing: 10_000}})
-	ebb := harness.Start(t, harness.Options{Sim: sim, Embedded: true, Env: append(c.env(), setting)})
+	env := append(c.env(), setting, "SAMPLE_DSN="+testkit.FreshDB(t))
+	ebb := harness.Start(t, harness.Options{Sim: sim, DSN: testkit.FreshDB(t), Slot: testkit.Name(t, "slot"), Env: env})
 
 	const trace, client = "0af7651916cd43dd8448eb211c80319c", "b7ad6b7169203331"
 	req, err := http.NewRequestWithContext(t.Context(), http.MethodPost, ebb.API()+"/api/orders",
