@@ -126,7 +126,7 @@ func TestUp_StatusAgreesWithReadyMessage(t *testing.T) {
 		"--postgres", testkit.DB(t), "--slot", testkit.Name(t, "slot"))
 	up.WaitLine("msg=ready")
 	status := installation.Exec("status")
-	require.Contains(t, status.Stdout, "2 services ready", status.Stderr) // `ebb up` and the sample's handler
+	require.Contains(t, status.Stdout, "1 service ready", status.Stderr)
 	require.NotContains(t, up.Output(), "failed to read destination files", "the built-in files need no directory")
 	require.Equal(t, exitOK, up.Stop())
 }

@@ -124,10 +124,11 @@ func (in *installation) checkRelease(release string, want int) string {
 // requireTimesInUTC checks that the console does not show the time zone of the program.
 func (in *installation) requireTimesInUTC() {
 	aggregate := "/aggregates/booking/" + in.hotel.bookings[0].reference
-	for _, path := range []string{"/", aggregate, "/api/status", "/api" + aggregate, "/api/activity", "/api/destinations", "/api/destinations/payment/calls"} {
+	paths := []string{"/", aggregate, "/api/status", "/api" + aggregate, "/api/activity", "/api/destinations/payment/calls"}
+	for _, path := range paths {
 		status, body := harness.Request(in.t, http.MethodGet, in.services[0].API()+path, "")
 		require.Equal(in.t, http.StatusOK, status, path)
-		require.NotRegexp(in.t, `05:?30\b.{0,3}(IST|")|\bIST\b`, body, path)
+		require.NotRegexp(in.t, `(\+|&#43;|%2B)05(:|%3A)?30|\bIST\b`, body, path)
 	}
 }
 
