@@ -86,6 +86,7 @@ func suggestions(text string) map[string][]suggest.Command {
 		"BackfillSince":      {suggest.BackfillSince("booking", time.Now().Add(-time.Hour)), suggest.BackfillSince("booking", time.Time{})},
 		"BackfillAll":        {suggest.BackfillAll("booking"), suggest.BackfillAll("booking").DryRun()},
 		"BackfillNone":       {suggest.BackfillNone("booking")},
+		"EventFormat":        {suggest.Migrate().EventFormat("json")},
 		"RecoverSince":       {suggest.RecoverSince("booking", time.Now().Add(-time.Hour)), suggest.RecoverSince("", time.Time{})},
 		"AcceptLoss":         forEachStream(suggest.AcceptLoss),
 		"RecoverNothingLost": {suggest.RecoverNothingLost()},

@@ -51,8 +51,10 @@ type Handler struct {
 }
 
 // reservedNames cannot name a handler's package, because the go command or the program's main.go uses them.
-var reservedNames = strings.Fields(`documentation init internal main testdata vendor
-	client consumers context ctx ebb err error log nil os run signal stop syscall`)
+var reservedNames = []string{
+	"documentation", "init", "internal", "main", "testdata", "vendor",
+	"client", "consumers", "context", "ctx", "ebb", "err", "error", "log", "nil", "os", "run", "signal", "stop", "syscall",
+}
 
 // Package returns the name of the handler's Go package.
 func (h Handler) Package() string {
