@@ -16,6 +16,9 @@
 // server keepalives and never blocks on Kafka, so the replication connection survives a Kafka
 // outage.
 //
+// A transaction's records are sent as soon as its commit has been read, and batches form while a request is in
+// flight. Waiting longer would save the consumers some CPU, but an order passes through the relay at least twice.
+//
 // The Kafka side (engine) outlives PostgreSQL connections. After a server restart, the stream
 // resumes after the last transaction read, without sending duplicates.
 //

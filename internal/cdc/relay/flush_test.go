@@ -17,8 +17,10 @@ func TestProducer_SendsAtOnceOnlyForUrgentRecords(t *testing.T) {
 	client, err := kgo.NewClient(kgo.SeedBrokers(brokers...), kgo.ProducerLinger(time.Minute))
 	require.NoError(t, err)
 	t.Cleanup(client.Close)
-	// A flush does not reach a topic whose partitions the client has yet to load.
-	require.NoError(t, client.ProduceSync(ctx, &kgo.Record{Topic: "steps"}, &kgo.Record{Topic: "orders"}).FirstErr())
+	// sendUrgent does not reach a topic whose partitions the client has yet to load.
+	client.Produce(ctx, &kgo.Record{Topic: "steps"}, nil)
+	client.Produce(ctx, &kgo.Record{Topic: "orders"}, nil)
+	require.NoError(t, client.Flush(ctx))
 	p := &producer{Client: client, stepTopic: "steps"}
 	acked := make(chan error, 2)
 	promise := func(_ *kgo.Record, err error) { acked <- err }
