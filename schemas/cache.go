@@ -5,6 +5,8 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"slices"
+	"strings"
 	"time"
 
 	"github.com/jackc/pgx/v5"
@@ -14,9 +16,11 @@ import (
 // Cache is a table that keeps the registry's answers, so that a client can start while the registry is down. A client
 // always asks the registry first. The zero Cache keeps nothing.
 //
-// The table belongs to whichever registry has answered last, at any URL. It has these columns:
+// An ID means nothing in another registry, so a client uses only the rows for its own URLs. The table has these columns, of
+// which the first two are its primary key:
 //
-//	id           int PRIMARY KEY
+//	registry     text             -- the URLs
+//	id           int
 //	definition   text NOT NULL    -- the schema
 //	dependencies text[]           -- the schemas that it refers to
 //	exact        boolean NOT NULL -- the definition is the text of a contract, not the registry's rendering of it
@@ -36,7 +40,13 @@ const (
 // tableCache reads and writes a [Cache]. It only logs its errors, because the registry is enough to work.
 type tableCache struct {
 	Cache
-	log *slog.Logger
+	registry string
+	log      *slog.Logger
+}
+
+func newTableCache(cfg ClientConfig) tableCache {
+	urls := slices.Sorted(slices.Values(cfg.URLs))
+	return tableCache{Cache: cfg.Cache, registry: strings.Join(urls, ","), log: cfg.Logger}
 }
 
 // run calls f with a deadline, and reports whether it has succeeded.
@@ -59,7 +69,8 @@ func (k tableCache) ids(ctx context.Context, events *Contract) map[*message]int 
 	read := k.run(ctx, func(ctx context.Context) error {
 		var id int
 		var text string
-		rows, _ := k.Pool.Query(ctx, "SELECT id, definition FROM "+k.Table+" WHERE exact") // ForEachRow returns the error
+		query := "SELECT id, definition FROM " + k.Table + " WHERE registry = $1 AND exact"
+		rows, _ := k.Pool.Query(ctx, query, k.registry) // ForEachRow returns the error
 		_, err := pgx.ForEachRow(rows, []any{&id, &text}, func() error {
 			byText[text] = id
 			return nil
@@ -84,11 +95,11 @@ func (k tableCache) ids(ctx context.Context, events *Contract) map[*message]int 
 const saveIDsSQL = `WITH given AS (
 	SELECT * FROM unnest($1::int[], $2::text[]) AS given (id, definition)
 ), outdated AS (
-	DELETE FROM %[1]s WHERE id <> ALL ($1)
-		AND EXISTS (SELECT FROM %[1]s AS stored JOIN given USING (definition) WHERE stored.exact AND stored.id <> given.id)
+	DELETE FROM %[1]s WHERE registry = $3 AND id <> ALL ($1) AND EXISTS (
+		SELECT FROM %[1]s AS stored JOIN given USING (definition) WHERE stored.registry = $3 AND stored.exact AND stored.id <> given.id)
 )
-INSERT INTO %[1]s AS stored (id, definition, exact) SELECT id, definition, true FROM given ORDER BY id
-ON CONFLICT (id) DO UPDATE SET definition = excluded.definition, dependencies = NULL, exact = true
+INSERT INTO %[1]s AS stored (registry, id, definition, exact) SELECT $3, id, definition, true FROM given ORDER BY id
+ON CONFLICT (registry, id) DO UPDATE SET definition = excluded.definition, dependencies = NULL, exact = true
 WHERE NOT stored.exact OR stored.definition <> excluded.definition`
 
 // saveIDs stores the IDs of a contract's event types.
@@ -100,7 +111,7 @@ func (k tableCache) saveIDs(ctx context.Context, ids map[*message]int) {
 		texts = append(texts, m.Schema)
 	}
 	k.run(ctx, func(ctx context.Context) error {
-		_, err := k.Pool.Exec(ctx, fmt.Sprintf(saveIDsSQL, k.Table), numbers, texts)
+		_, err := k.Pool.Exec(ctx, fmt.Sprintf(saveIDsSQL, k.Table), numbers, texts, k.registry)
 		return err
 	})
 }
@@ -108,20 +119,29 @@ func (k tableCache) saveIDs(ctx context.Context, ids map[*message]int) {
 // source returns the schema with the given ID.
 func (k tableCache) source(ctx context.Context, id int) (s Source, found bool) {
 	found = k.run(ctx, func(ctx context.Context) error {
-		return k.Pool.QueryRow(ctx, "SELECT definition, dependencies FROM "+k.Table+" WHERE id = $1", id).Scan(&s.Text, &s.References)
+		query := "SELECT definition, dependencies FROM " + k.Table + " WHERE registry = $1 AND id = $2"
+		return k.Pool.QueryRow(ctx, query, k.registry, id).Scan(&s.Text, &s.References)
 	})
 	return s, found
 }
 
 // saveSourceSQL keeps a contract's text, by which [tableCache.ids] finds it.
-const saveSourceSQL = `INSERT INTO %s AS stored (id, definition, dependencies, exact) VALUES ($1, $2, $3, false)
-ON CONFLICT (id) DO UPDATE SET definition = $2, dependencies = $3
+const saveSourceSQL = `INSERT INTO %s AS stored (registry, id, definition, dependencies, exact) VALUES ($4, $1, $2, $3, false)
+ON CONFLICT (registry, id) DO UPDATE SET definition = $2, dependencies = $3
 WHERE NOT stored.exact AND (stored.definition, stored.dependencies) IS DISTINCT FROM ($2, $3)`
 
 // saveSource stores a schema that was fetched by its ID.
 func (k tableCache) saveSource(ctx context.Context, id int, s Source) {
 	k.run(ctx, func(ctx context.Context) error {
-		_, err := k.Pool.Exec(ctx, fmt.Sprintf(saveSourceSQL, k.Table), id, s.Text, s.References)
+		_, err := k.Pool.Exec(ctx, fmt.Sprintf(saveSourceSQL, k.Table), id, s.Text, s.References, k.registry)
+		return err
+	})
+}
+
+// forgetSources deletes the schemas that were fetched by their IDs.
+func (k tableCache) forgetSources(ctx context.Context) {
+	k.run(ctx, func(ctx context.Context) error {
+		_, err := k.Pool.Exec(ctx, "DELETE FROM "+k.Table+" WHERE registry = $1 AND NOT exact", k.registry)
 		return err
 	})
 }

@@ -2,6 +2,8 @@ package schemas_test
 
 import (
 	"net/http"
+	"net/http/httputil"
+	"net/url"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -93,12 +95,38 @@ func TestCache_LacksOtherSchemas(t *testing.T) {
 	require.ErrorAs(t, err, new(*schemas.UnavailableError), "the ID is that of another release's schema")
 }
 
+// replaceRegistry puts an empty registry behind the URL of old.
+func replaceRegistry(t *testing.T, old *testRegistry) *testRegistry {
+	rebuilt := newRegistry(t)
+	target, err := url.Parse(rebuilt.url)
+	require.NoError(t, err)
+	old.failWith(httputil.NewSingleHostReverseProxy(target).ServeHTTP)
+	rebuilt.url = old.url
+	return rebuilt
+}
+
+func TestCache_IgnoresSchemasOfAnotherURL(t *testing.T) {
+	t.Parallel()
+	cache := newCache(t)
+	fillCache(t, newRegistry(t), cache)
+	other := newRegistry(t)
+	other.failWith(respond(http.StatusServiceUnavailable))
+
+	client := newCachingClient(t, other, cache)
+	require.ErrorAs(t, client.Warm(t.Context()), new(*schemas.UnavailableError))
+	_, err := client.Register(t.Context())
+	require.ErrorAs(t, err, new(*schemas.UnavailableError))
+	_, err = schemas.NewCodec(client).Decode(t.Context(), listEvent)
+	require.ErrorAs(t, err, new(*schemas.UnavailableError))
+}
+
 func TestCache_FollowsRebuiltRegistry(t *testing.T) {
 	t.Parallel()
 	cache := newCache(t)
-	before := fillCache(t, newRegistry(t), cache)
+	lost := newRegistry(t)
+	before := fillCache(t, lost, cache)
 
-	rebuilt := newRegistry(t)
+	rebuilt := replaceRegistry(t, lost)
 	client := newCachingClient(t, rebuilt, cache)
 	require.ErrorAs(t, client.Warm(t.Context()), new(*schemas.NotRegisteredError), "the registry takes precedence")
 	rebuilt.seed(t, 900, listSchema) // later IDs are higher
@@ -119,26 +147,30 @@ func TestCache_FollowsRebuiltRegistry(t *testing.T) {
 	require.ErrorAs(t, err, new(*schemas.UnavailableError), "the IDs of the lost registry are forgotten")
 }
 
-func TestConfirm_ReplacesStoredSchema(t *testing.T) {
+// The client of a JSON installation has no IDs of its own that could show the change.
+func TestRefresh_ReplacesFetchedSchema(t *testing.T) {
 	t.Parallel()
 	cache := newCache(t)
-	fillCache(t, newRegistry(t), cache)
-	rebuilt := newRegistry(t)
-	rebuilt.seed(t, 700, `{"type":"record","name":"Pair","fields":[{"name":"a","type":"int"},{"name":"b","type":"int"}]}`)
-	client := newCachingClient(t, rebuilt, cache)
+	lost := newRegistry(t)
+	lost.seed(t, 700, listSchema)
+	client := newCachingClient(t, lost, cache)
 	codec := schemas.NewCodec(client)
-	confirmAndDecode := func() string {
-		client.Confirm(t.Context())
+	refreshAndDecode := func() string {
+		require.NoError(t, client.Refresh(t.Context()))
 		got, err := codec.Decode(t.Context(), listEvent)
 		require.NoError(t, err)
 		return string(got.JSON)
 	}
+	require.JSONEq(t, `{"xs":[],"m":{}}`, refreshAndDecode())
 
-	rebuilt.failWith(respond(http.StatusServiceUnavailable))
-	require.JSONEq(t, `{"xs":[],"m":{}}`, confirmAndDecode())
-	require.JSONEq(t, `{"xs":[],"m":{}}`, confirmAndDecode(), "the outage continues")
-	rebuilt.restore()
-	require.JSONEq(t, `{"a":0,"b":0}`, confirmAndDecode())
+	rebuilt := replaceRegistry(t, lost)
+	require.JSONEq(t, `{"xs":[],"m":{}}`, refreshAndDecode(), "the records of a lost schema stay readable")
+	rebuilt.seed(t, 700, `{"type":"record","name":"Pair","fields":[{"name":"a","type":"int"},{"name":"b","type":"int"}]}`)
+	require.NoError(t, client.Refresh(t.Context()))
+	var stored int
+	require.NoError(t, cache.Pool.QueryRow(t.Context(), "SELECT count(*) FROM ebb.schemas").Scan(&stored))
+	require.Zero(t, stored, "a process that starts during an outage would use the former schema")
+	require.JSONEq(t, `{"a":0,"b":0}`, refreshAndDecode())
 }
 
 func TestRegister_PassesDuringOutageIfStored(t *testing.T) {

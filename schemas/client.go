@@ -112,13 +112,12 @@ type Client struct {
 	overdue sync.Map // keys in flight that a caller has stopped waiting for
 	writers sync.Map // int -> *writer
 	ids     sync.Map // *message -> int
-	// unconfirmed holds the IDs of the writers that came from the cache. See [Client.Confirm].
-	unconfirmed sync.Map
 	// generation is incremented whenever an ID may have changed its meaning.
 	generation atomic.Int64
-	// refreshes counts the calls of Refresh, and refreshFailed reports whether the last one has failed.
-	refreshes     atomic.Int64
-	refreshFailed atomic.Bool
+	// refreshes counts the calls of Refresh.
+	refreshes atomic.Int64
+	// missedRegistry reports whether the last refresh has failed, or the cache has stood in for the registry since.
+	missedRegistry atomic.Bool
 }
 
 // NewClient returns a client; it does not connect yet.
@@ -154,7 +153,7 @@ func NewClient(cfg ClientConfig) (*Client, error) {
 	return &Client{
 		sr: client, events: cfg.Events, ns: cfg.Namespace, http: hc, log: cfg.Logger, timeout: cfg.Timeout,
 		unknown: unknownIDs{ttl: cfg.NegativeCacheTTL},
-		cache:   tableCache{cfg.Cache, cfg.Logger},
+		cache:   newTableCache(cfg),
 	}, nil
 }
 
@@ -211,7 +210,7 @@ func (c *Client) Preload(ctx context.Context, events *Contract) error {
 	for m, id := range stored {
 		c.cacheID(m, id)
 	}
-	c.refreshFailed.Store(true) // so that the next refresh looks up all of them
+	c.missedRegistry.Store(true)
 	return nil
 }
 

@@ -1,32 +1,96 @@
 package schemas
 
 import (
+	"cmp"
 	"context"
 	"errors"
+	"slices"
 	"strconv"
 
 	"github.com/twmb/franz-go/pkg/sr"
 )
 
-// Refresh compares the cached IDs of the client's event types with the registry and updates them if
-// the registry was rebuilt with different IDs. If it fails with a [NotRegisteredError] or an
-// [UnavailableError], the cached IDs remain in use.
+// Refresh compares what the client knows with the registry, and follows a registry that was rebuilt with different IDs.
+// If it fails with a [NotRegisteredError] or an [UnavailableError], the known IDs remain in use.
 //
-// Refresh is meant to be called periodically. Each call looks up the next event type in turn. It looks up all of them
-// if that one has changed, or if the previous call has failed, as it does while a registry is being rebuilt. A change to
-// only some of the types is therefore noticed within as many calls as there are types.
+// Refresh is meant to be called periodically. Each call checks the next of the client's event types, and the next of the
+// schemas that it has fetched. A change to only some of them is therefore noticed within as many calls as there are
+// schemas. After an outage, during which a registry may be rebuilt, it checks all of them.
 func (c *Client) Refresh(ctx context.Context) error {
-	err := c.refresh(ctx)
-	c.refreshFailed.Store(err != nil)
+	turn := c.refreshes.Add(1)
+	all := c.missedRegistry.Swap(false)
+	ownErr := c.refreshOwn(ctx, turn, all)
+	fetchedErr := c.refreshFetched(ctx, turn, all)
+	err := cmp.Or(ownErr, fetchedErr)
+	if err != nil {
+		c.missedRegistry.Store(true)
+	}
 	return err
 }
 
-func (c *Client) refresh(ctx context.Context) error {
+// refreshFetched forgets all schemas that were fetched by their IDs, if the ID of one now has another schema.
+func (c *Client) refreshFetched(ctx context.Context, turn int64, all bool) error {
+	fetched := c.fetchedWriters()
+	due := fetched
+	if !all && len(fetched) > 0 {
+		due = []*writer{fetched[turn%int64(len(fetched))]}
+	}
+	for _, w := range due {
+		replaced, err := c.isReplaced(ctx, w)
+		if err != nil {
+			return err
+		}
+		if !replaced {
+			continue
+		}
+		c.log.WarnContext(ctx, "schemas: registry IDs changed, reloading schemas", "schema_id", w.id)
+		c.cache.forgetSources(ctx)
+		for _, w := range fetched {
+			c.writers.CompareAndDelete(w.id, w) // the next record fetches it again
+		}
+		c.generation.Add(1)
+		break
+	}
+	return nil
+}
+
+// fetchedWriters returns the schemas that were fetched by their IDs, in the order of those.
+func (c *Client) fetchedWriters() (fetched []*writer) {
+	for _, value := range c.writers.Range {
+		if w := value.(*writer); w.source != nil {
+			fetched = append(fetched, w)
+		}
+	}
+	slices.SortFunc(fetched, func(a, b *writer) int { return cmp.Compare(a.id, b.id) })
+	return fetched
+}
+
+// isReplaced reports whether the registry has another schema under the ID of w. A schema that it has lost is not replaced,
+// so that its records stay readable.
+func (c *Client) isReplaced(ctx context.Context, w *writer) (bool, error) {
+	current, err := c.sourceOf(ctx, w.id, "schema ID "+strconv.Itoa(w.id))
+	if isUnavailable(err) {
+		return false, err
+	}
+	if _, lost := errors.AsType[*UnknownSchemaError](err); lost {
+		return false, nil
+	}
+	return current.Text != w.source.Text || !slices.Equal(current.References, w.source.References), nil
+}
+
+// refreshOwn compares the IDs of the client's event types, unless it has never needed one.
+func (c *Client) refreshOwn(ctx context.Context, turn int64, all bool) error {
 	messages := c.events.messages
-	if len(messages) == 0 || c.refreshFailed.Load() {
+	hasID := func(m *message) bool {
+		_, ok := c.ids.Load(m)
+		return ok
+	}
+	if !slices.ContainsFunc(messages, hasID) {
+		return nil
+	}
+	if all {
 		return c.refreshAll(ctx)
 	}
-	turn := c.refreshes.Add(1)
 	m := messages[turn%int64(len(messages))]
 	id, err := c.lookup(ctx, m)
 	if err != nil {
@@ -68,23 +132,6 @@ func (c *Client) refreshAll(ctx context.Context) error {
 	c.cache.saveIDs(ctx, ids)
 	c.generation.Add(1)
 	return nil
-}
-
-// Confirm asks the registry for the schemas that came from the [Cache] during an outage, in case it has been rebuilt with
-// other IDs. It is meant to be called periodically.
-func (c *Client) Confirm(ctx context.Context) {
-	for key := range c.unconfirmed.Range {
-		id := key.(int)
-		_, err := c.sourceOf(ctx, id, "schema ID "+strconv.Itoa(id))
-		if isUnavailable(err) {
-			return
-		}
-		c.unconfirmed.Delete(id)
-		if _, lost := errors.AsType[*UnknownSchemaError](err); !lost {
-			c.writers.Delete(id) // the next record fetches it again
-			c.generation.Add(1)
-		}
-	}
 }
 
 // lookup fetches the schema ID of an event type from the registry.

@@ -2,6 +2,7 @@ package schemas
 
 import (
 	"context"
+	"errors"
 	"strconv"
 	"sync"
 	"time"
@@ -21,6 +22,8 @@ type writer struct {
 	id     int
 	schema *twmb.Schema
 	root   *node
+	// source is what the registry has returned for the ID. It is nil for a schema of the client's own event types.
+	source *Source
 }
 
 func newWriter(id int, schema *twmb.Schema) (*writer, error) {
@@ -68,8 +71,11 @@ func (c *Client) fetch(ctx context.Context, id int, op string) (*writer, error) 
 	source, err := c.sourceOf(asking, id, op)
 	if isStored && isUnavailable(err) {
 		c.log.WarnContext(ctx, "schemas: registry unavailable, using the stored schema", "schema_id", id, "error", err)
-		c.unconfirmed.Store(id, true)
+		c.missedRegistry.Store(true)
 		return parseWriterSource(id, stored)
+	}
+	if _, unknown := errors.AsType[*UnknownSchemaError](err); unknown {
+		c.unknown.add(id)
 	}
 	if err != nil {
 		return nil, err
@@ -85,7 +91,6 @@ func (c *Client) fetch(ctx context.Context, id int, op string) (*writer, error) 
 func (c *Client) sourceOf(ctx context.Context, id int, op string) (Source, error) {
 	fetched, err := c.sr.SchemaByID(ctx, id)
 	if notFound(err, codeSchema) {
-		c.unknown.add(id)
 		return Source{}, &UnknownSchemaError{ID: id}
 	}
 	if err != nil {
@@ -114,6 +119,7 @@ func parseWriterSource(id int, source Source) (*writer, error) {
 	if err != nil {
 		return nil, unusable(id, err.Error())
 	}
+	w.source = &source
 	return w, nil
 }
 

@@ -18,19 +18,21 @@ import (
 // existing databases do not run a migration again. The first migrations include the DDL of package
 // outbox, so a change to that DDL must keep the old text for them and add a migration.
 var frozen = map[string]string{
-	"ebb/migrations/0001_sagas.sql":              "d1bebec9fdcaa21b",
-	"ebb/migrations/0002_journal.sql":            "dd58637f3df72e64",
-	"ebb/migrations/0003_supported_releases.sql": "f3f743e8b8b8918c",
-	"ebb/migrations/0004_refused_since.sql":      "c8e0e7c9d963396b",
-	"ebb/migrations/0005_one_schema.sql":         "4b83482e83799e80",
-	"ebb/migrations/0006_undo_queue.sql":         "4d556197decaaf9a",
-	"ebb/migrations/0007_step_fields.sql":        "c52a3c7c916448cd",
-	"ebb/migrations/0008_prior_rows.sql":         "7afbfe4e0d4d9e79",
-	"ebb/migrations/0009_redone_steps.sql":       "a62d5550311fbcb2",
-	"ebb/migrations/0010_condition_choices.sql":  "a1cc8586e4cd7d88",
-	"ebb/migrations/0011_event_format.sql":       "fc8186695f48aba8",
-	"orders/migrations/0001_orders.sql":          "0c107a1054ea7a05",
-	"orders/migrations/0002_schemas.sql":         "17b4a317050a6905",
+	"ebb/migrations/0001_sagas.sql":                  "d1bebec9fdcaa21b",
+	"ebb/migrations/0002_journal.sql":                "dd58637f3df72e64",
+	"ebb/migrations/0003_supported_releases.sql":     "f3f743e8b8b8918c",
+	"ebb/migrations/0004_refused_since.sql":          "c8e0e7c9d963396b",
+	"ebb/migrations/0005_one_schema.sql":             "4b83482e83799e80",
+	"ebb/migrations/0006_undo_queue.sql":             "4d556197decaaf9a",
+	"ebb/migrations/0007_step_fields.sql":            "c52a3c7c916448cd",
+	"ebb/migrations/0008_prior_rows.sql":             "7afbfe4e0d4d9e79",
+	"ebb/migrations/0009_redone_steps.sql":           "a62d5550311fbcb2",
+	"ebb/migrations/0010_condition_choices.sql":      "a1cc8586e4cd7d88",
+	"ebb/migrations/0011_event_format.sql":           "fc8186695f48aba8",
+	"ebb/migrations/0012_schemas_by_registry.sql":    "e5986264560173b5",
+	"orders/migrations/0001_orders.sql":              "0c107a1054ea7a05",
+	"orders/migrations/0002_schemas.sql":             "17b4a317050a6905",
+	"orders/migrations/0003_schemas_by_registry.sql": "4e7651c47ecf2502",
 }
 
 func TestMigrations_AreFrozen(t *testing.T) {

@@ -101,17 +101,13 @@ func (e *Encoder) Wait(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	for {
-		err := e.loadSchemas(ctx, format)
-		if _, unavailable := errors.AsType[*schemas.UnavailableError](err); !unavailable {
+	if format == schemas.Avro && e.registry != nil {
+		failed := func(err error) { e.setErr(fmt.Errorf("waiting for the schema registry: %w", err)) }
+		if err := e.registry.Await(ctx, failed); err != nil {
 			return err
 		}
-		e.log.WarnContext(ctx, "waiting for the schema registry", "error", err)
-		e.setErr(fmt.Errorf("waiting for the schema registry: %w", err))
-		if !sleep.For(ctx, loadRetryInterval) {
-			return ctx.Err()
-		}
 	}
+	return e.loadSchemas(ctx, format)
 }
 
 func (e *Encoder) awaitFormat(ctx context.Context) (schemas.Format, error) {
@@ -153,10 +149,6 @@ func (e *Encoder) run(ctx context.Context) error {
 }
 
 func (e *Encoder) refresh(ctx context.Context) error {
-	e.registry.Confirm(ctx)
-	if e.format == schemas.JSON {
-		return nil
-	}
 	err := e.registry.Refresh(ctx)
 	if _, unavailable := errors.AsType[*schemas.UnavailableError](err); unavailable {
 		return nil // the known IDs are enough

@@ -90,7 +90,6 @@ func (s *Service) keepSchemasLoaded(ctx context.Context) error {
 		Logger: s.cfg.Logger,
 	}
 	l.Run(ctx, func(ctx context.Context) error {
-		s.registry.Confirm(ctx)
 		err := s.registry.Refresh(ctx)
 		if _, unavailable := errors.AsType[*schemas.UnavailableError](err); !unavailable {
 			s.setSchemasErr(explainSchemas(err))
