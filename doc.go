@@ -23,6 +23,6 @@
 // Deploy code and files together. If EBB_CHECK_FILES names a project's directory, Run only checks its destination files
 // against the handlers, and returns. A deployment runs the new program in that way before it changes anything.
 //
-// The check is a variable and not a function, so that no program can lack it. Such a program would start to serve when
-// the deployment meant to check it.
+// The check is a variable and not a function, so that no main function can forget it. Such a program would start to serve
+// when the deployment meant to check it.
 package ebb

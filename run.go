@@ -24,8 +24,8 @@ func Run(ctx context.Context, client *consumers.Client) error {
 	if err != nil {
 		return err
 	}
-	if dir := os.Getenv(checkVariable); dir != "" {
-		return checkFiles(ctx, program, dir)
+	if dir := os.Getenv(host.CheckVariable); dir != "" {
+		return services.CheckFiles(ctx, dir, program.Handlers, program.Service.Config)
 	}
 	err = serve(ctx, program)
 	if errors.Is(err, ctx.Err()) { // canceled during startup
@@ -35,14 +35,10 @@ func Run(ctx context.Context, client *consumers.Client) error {
 }
 
 func serve(ctx context.Context, program host.Program) error {
-	svc, besideUp, err := program.Settings(ctx)
-	if err != nil {
-		return err
+	if !program.HasAddresses() {
+		return program.Serve(ctx)
 	}
-	if besideUp {
-		return program.Serve(ctx, svc)
-	}
-	cfg, err := readSettings(svc)
+	cfg, err := readSettings(program.Service)
 	if err != nil {
 		return err
 	}

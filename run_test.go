@@ -109,9 +109,12 @@ func TestRun_ChecksFiles(t *testing.T) {
 	}
 	for name, test := range tests {
 		t.Run(name, func(t *testing.T) {
-			t.Setenv(checkVariable, writeProject(t, test.files))
-			t.Setenv(separateVariable, test.separate)
-			err := Run(t.Context(), newClient(t, "charge"))
+			t.Setenv("EBB_CHECK_FILES", writeProject(t, test.files))
+			t.Setenv("EBB_SEPARATE_HANDLERS", test.separate)
+			t.Setenv("EBB_DSN", "")
+			client := consumers.NewClient(consumers.Config{Logger: slog.New(slog.DiscardHandler)})
+			consumers.Add(client, "charge", charge{})
+			err := Run(t.Context(), client)
 			if test.want == "" {
 				require.NoError(t, err)
 				return

@@ -12,6 +12,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/ebbline/ebb/consumers/host"
 	"github.com/ebbline/ebb/internal/destinations/gocall"
 	"github.com/ebbline/ebb/internal/parse/address"
 	"github.com/ebbline/ebb/internal/parse/timetext"
@@ -100,36 +101,18 @@ func Add[In, Out any](c *Client, name string, h Handler[In, Out]) {
 // minor release or the one before it. Exit the process after an error. An error about a setting
 // names it, but never quotes its value.
 func (c *Client) Run(ctx context.Context) error {
-	err := c.serve(ctx)
-	if errors.Is(err, ctx.Err()) { // canceled during startup
-		return nil
+	if os.Getenv(host.CheckVariable) != "" { // a deployment would start unchecked code
+		return errors.New("consumers: " + host.CheckVariable + " is set, but only a program that calls ebb.Run can check its files")
 	}
-	return err
-}
-
-func (c *Client) serve(ctx context.Context) error {
 	program, err := c.program()
 	if err != nil {
 		return err
 	}
-	svc, _, err := c.cfg.settings(ctx)
-	if err != nil {
-		return fmt.Errorf("consumers: %w", err)
+	err = program.Serve(ctx)
+	if errors.Is(err, ctx.Err()) { // canceled during startup
+		return nil
 	}
-	return program.Serve(ctx, svc)
-}
-
-// settings implements host.Program.Settings.
-func (c Config) settings(ctx context.Context) (svc service.Service, besideUp bool, err error) {
-	svc, err = c.service()
-	if err != nil {
-		return svc, false, err
-	}
-	if svc.DSN != "" && len(svc.Brokers) > 0 {
-		return svc, false, nil
-	}
-	err = discover(ctx, &svc.Config, c.dataDir())
-	return svc, true, err
+	return err
 }
 
 func (c Config) dataDir() string { return cmp.Or(c.DataDir, os.Getenv("EBB_DATA"), ".ebb") }
@@ -194,8 +177,8 @@ func checkSetting(name string, check func(string) error, values ...string) error
 var errInvalidGrace = errors.New("the grace period (Config.Grace or EBB_GRACE) must be a positive duration")
 
 // discover fills missing addresses from a local `ebb up`.
-func discover(ctx context.Context, cfg *service.Config, dir string) error {
-	dir, err := filepath.Abs(dir)
+func (c Config) discover(ctx context.Context, cfg *service.Config) error {
+	dir, err := filepath.Abs(c.dataDir())
 	if err != nil {
 		return err
 	}

@@ -12,6 +12,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/ebbline/ebb/internal/process/runfile"
+	"github.com/ebbline/ebb/internal/store/service"
 )
 
 func TestConfig_ResolvesNamespace(t *testing.T) {
@@ -25,7 +26,7 @@ func TestConfig_ResolvesNamespace(t *testing.T) {
 		{"", "", "postgres://other", ""},
 	} {
 		t.Setenv("EBB_NAMESPACE", c.variable)
-		svc, _, err := Config{Namespace: c.field, DSN: c.dsn, DataDir: dir}.settings(t.Context())
+		svc, err := discovered(t, Config{Namespace: c.field, DSN: c.dsn, DataDir: dir})
 		require.NoError(t, err)
 		require.EqualValues(t, c.want, svc.Namespace)
 	}
@@ -54,7 +55,7 @@ func TestConfig_WaitsForEbbUp(t *testing.T) {
 			time.AfterFunc(29*time.Second, func() { // the clock is simulated
 				written <- runfile.File{PID: os.Getpid(), DSN: "postgres://current"}.Write(cfg.DataDir)
 			})
-			svc, _, err := cfg.settings(t.Context())
+			svc, err := discovered(t, cfg)
 			require.NoError(t, <-written)
 			require.NoError(t, err)
 			require.Equal(t, "postgres://current", svc.DSN)
@@ -93,4 +94,20 @@ func TestRun_StopsWhileWaitingForEbbUp(t *testing.T) {
 		require.Len(t, stopped, 1)
 		require.NoError(t, <-stopped)
 	})
+}
+
+// discovered returns the settings of cfg, with the addresses of a local `ebb up`.
+func discovered(t *testing.T, cfg Config) (service.Service, error) {
+	svc, err := cfg.service()
+	require.NoError(t, err)
+	err = cfg.discover(t.Context(), &svc.Config)
+	return svc, err
+}
+
+func TestRun_RefusesToServeDuringCheck(t *testing.T) {
+	t.Setenv("EBB_CHECK_FILES", t.TempDir())
+	cfg, _ := localConfig(t)
+	client := NewClient(cfg)
+	Add(client, "vault", &fake{})
+	require.ErrorContains(t, client.Run(t.Context()), "only a program that calls ebb.Run")
 }

@@ -16,7 +16,7 @@ func codecError(outcome saga.Outcome, summary string, err error) error {
 	return classified(outcome, 0, fmt.Errorf("%s: %w", summary, err), summary)
 }
 
-// decode decodes data, which is the input or output that name says. Its error names the field, and parks the step.
+// decode decodes data. Its error names the field, and parks the step. name is "input" or "output".
 func decode[T any](name string, data []byte, value *T) error {
 	decoder := json.NewDecoder(bytes.NewReader(data))
 	decoder.UseNumber()

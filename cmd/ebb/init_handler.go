@@ -18,7 +18,7 @@ import (
 
 // handlerFlags are the flags of `ebb init` that add a Go handler.
 type handlerFlags struct {
-	Handler   string   `help:"Add a Go handler in handlers/NAME, and the destination that it serves." placeholder:"NAME" nonempty:""`
+	Handler   string   `help:"Add a Go handler in handlers/, and the destination that it serves." placeholder:"NAME" nonempty:""`
 	Aggregate string   `help:"Aggregate type of the handler. Required unless the project has exactly one source." placeholder:"NAME" nonempty:""`
 	On        []string `help:"Event type of the handler. Repeatable. Defaults to the create event." sep:"none" placeholder:"TYPE"`
 }

@@ -46,8 +46,8 @@ system. Lost commits are rebuilt from Kafka. A step that may have run without le
 its idempotency key, or left to you. The command is safe to interrupt and rerun.
 
 First, the command applies the migrations that a restored backup lacks, and registers Ebb's schemas if the registry has
-lost them. It rejects an empty database unless you pass --takeover. That gets the event format of the database that
-owns Kafka, and needs --event-format only if none does.
+lost them. It rejects an empty database unless you pass --takeover. The new database gets the event format of the
+one that owns Kafka. If none does, pass --event-format.
 
 Events that were written after the consumers and compensators stopped are not in doubt, unless one of those processes was
 killed or could not reach Kafka, or Kafka has lost records. The command then prints the reason.

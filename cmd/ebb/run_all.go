@@ -1,7 +1,10 @@
 package main
 
 import (
+	"os"
+
 	"github.com/ebbline/ebb/cmd/internal/cmderr"
+	"github.com/ebbline/ebb/consumers/host"
 	"github.com/ebbline/ebb/internal/process/heartbeat"
 	"github.com/ebbline/ebb/internal/services"
 )
@@ -42,6 +45,9 @@ func (c *allCmd) Run(e *env) error {
 	}
 	if err := c.resolveAddrs(true); err != nil {
 		return err
+	}
+	if dir := os.Getenv(host.CheckVariable); dir != "" {
+		return services.CheckFiles(e.ctx, dir, &host.Handlers{}, c.serviceConfig(e))
 	}
 	gate, err := c.newGate(e, c.HTTP)
 	if err != nil {

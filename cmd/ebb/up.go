@@ -15,6 +15,7 @@ import (
 	"github.com/ebbline/ebb/cmd/internal/cmderr"
 	"github.com/ebbline/ebb/cmd/internal/dev"
 	"github.com/ebbline/ebb/cmd/internal/infra"
+	"github.com/ebbline/ebb/cmd/internal/project"
 	"github.com/ebbline/ebb/internal/ops/apply"
 	"github.com/ebbline/ebb/internal/process/lifecycle"
 )
@@ -71,7 +72,7 @@ func (c *upCmd) Run(e *env, command *kong.Context) error {
 		return fmt.Errorf("--demo: %w", errNoSample)
 	}
 	if c.EventFormat == "" {
-		format, err := readEventFormat(settingsFile)
+		format, err := readEventFormat(project.SettingsFile)
 		if err != nil {
 			return err
 		}

@@ -9,17 +9,15 @@ import (
 	"syscall"
 
 	"github.com/ebbline/ebb/cmd/internal/cmderr"
+	"github.com/ebbline/ebb/cmd/internal/project"
 	"github.com/ebbline/ebb/internal/ops/setup"
 	"github.com/ebbline/ebb/internal/parse/userfile"
 	"github.com/ebbline/ebb/schemas"
 )
 
-const (
-	// settingsFile holds the variables of a project's Compose stack. `ebb up` takes only the event format from it, because the
-	// others describe production.
-	settingsFile     = ".env"
-	maxSettingsBytes = 1 << 20
-)
+// maxSettingsBytes limits project.SettingsFile. `ebb up` takes only the event format from that file, because its other
+// variables describe production.
+const maxSettingsBytes = 1 << 20
 
 // eventFormatLine matches an assignment as Compose reads it, up to any comment.
 var eventFormatLine = regexp.MustCompile(`(?m)^\x{FEFF}?[ \t]*(?:export[ \t]+)?EBB_EVENT_FORMAT[ \t]*[=:]([^#\n]*)`)
@@ -56,7 +54,7 @@ func (c *upCmd) explainFormat(err error) error {
 	if c.Postgres != "" {
 		startOver = "use a new database, and add --fresh"
 	}
-	return cmderr.Usage(fmt.Errorf("the data of an earlier `ebb up` has %s events, but the event format is set to %s, as by EBB_EVENT_FORMAT "+
-		"in %s. Nothing was changed. To keep the data, add --event-format %s. To start over with %s, %s",
-		conflict.Stored.Name(), conflict.Wanted, settingsFile, conflict.Stored, conflict.Wanted.Name(), startOver))
+	return cmderr.Usage(fmt.Errorf("the data of an earlier `ebb up` has %s events, but --event-format or EBB_EVENT_FORMAT asks for %s. "+
+		"That variable may be in %s. Nothing was changed. To keep the data, add --event-format %s. To start over with %s, %s",
+		conflict.Stored.Name(), conflict.Wanted, project.SettingsFile, conflict.Stored, conflict.Wanted.Name(), startOver))
 }

@@ -13,7 +13,7 @@ import (
 func TestReadEventFormat(t *testing.T) {
 	t.Parallel()
 	read := func(text string) (schemas.Format, error) {
-		path := filepath.Join(t.TempDir(), settingsFile)
+		path := filepath.Join(t.TempDir(), ".env")
 		require.NoError(t, os.WriteFile(path, []byte(text), 0o600))
 		return readEventFormat(path)
 	}
@@ -33,7 +33,7 @@ func TestReadEventFormat(t *testing.T) {
 	require.ErrorContains(t, err, ".env must be json or avro")
 	require.NotContains(t, err.Error(), "s3cret")
 
-	for _, path := range []string{t.TempDir(), filepath.Join(t.TempDir(), settingsFile)} {
+	for _, path := range []string{t.TempDir(), filepath.Join(t.TempDir(), ".env")} {
 		got, err := readEventFormat(path)
 		require.NoError(t, err)
 		require.Empty(t, got)

@@ -21,11 +21,11 @@ import (
 func newHandlers(register func(*consumers.Client)) (map[string]gocall.Handler, error) {
 	client := consumers.NewClient(consumers.Config{})
 	register(client)
-	program, err := host.ProgramOf(client)
+	handlers, err := host.HandlersOf(client)
 	if err != nil {
 		return nil, err
 	}
-	return program.Handlers.ByName, nil
+	return handlers.ByName, nil
 }
 
 func namesOf(handlers map[string]gocall.Handler) []string { return slices.Sorted(maps.Keys(handlers)) }
@@ -76,16 +76,11 @@ func checkWiring(project flow.Project, handlers map[string]gocall.Handler) error
 	for _, d := range project.Destinations {
 		files = append(files, d.Spec)
 	}
-	var errs []error
-	for _, name := range namesOf(handlers) {
-		i := slices.IndexFunc(files, func(file *config.Spec) bool { return file.Name == name && file.Handler })
-		if i < 0 {
-			errs = append(errs, fmt.Errorf("consumertest: no destination file has `destination: %s` and `handler: go`", name))
-			continue
-		}
-		errs = append(errs, handlers[name].CheckFile(files[i]), handlers[name].CheckReaders(files[i], files))
+	program := &host.Handlers{ByName: handlers}
+	if err := program.RequireFiles(files, nil); err != nil {
+		return fmt.Errorf("consumertest: %w", err)
 	}
-	return errors.Join(errs...)
+	return program.CheckFiles(files)
 }
 
 // checkStubbed requires each Go destination to be either registered or stubbed.

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"fmt"
 	"maps"
 	"slices"
 	"time"
@@ -83,11 +82,8 @@ func (h *host) checkRegistered(ctx context.Context) error {
 		return err
 	}
 	latest := sagastore.Latest(versions)
-	for _, name := range h.Handlers.Names() {
-		declared := latest[name] != nil && destinations.IsHandler(latest[name])
-		if !declared && !h.Handlers.MayBeUnused {
-			err = errors.Join(err, fmt.Errorf("no destination file with `destination: %s` and `handler: go` is registered", name))
-		}
+	if !h.Handlers.MayBeUnused {
+		err = h.Handlers.RequireFiles(nil, latest)
 	}
 	files := destinations.ActiveSpecs(versions)
 	for _, file := range files {

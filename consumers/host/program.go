@@ -2,6 +2,7 @@ package host
 
 import (
 	"context"
+	"fmt"
 
 	"github.com/ebbline/ebb/internal/destinations/config"
 	"github.com/ebbline/ebb/internal/process"
@@ -12,17 +13,32 @@ import (
 // Program is a user's program with Go handlers.
 type Program struct {
 	Handlers *Handlers
-	// Settings returns the program's settings, without a name for the service. If they lack an address, it waits for a
-	// local `ebb up`, and reports that the program runs beside it.
-	Settings func(ctx context.Context) (svc service.Service, besideUp bool, err error)
+	// Service holds the program's settings. It has no name.
+	Service service.Service
+	// Discover waits for a local `ebb up`, and fills the missing addresses from it.
+	Discover func(ctx context.Context, addresses *service.Config) error
 }
 
-// ProgramOf returns the program that a *consumers.Client describes, or the error of an invalid registration. Package
-// consumers sets it, so that Ebb's other packages can read a client without a method in the public API.
-var ProgramOf func(client any) (Program, error)
+// HasAddresses reports whether the program knows its servers. If not, it runs beside `ebb up`.
+func (p Program) HasAddresses() bool { return p.Service.DSN != "" && len(p.Service.Brokers) > 0 }
+
+// Package consumers sets these functions, so that Ebb's other packages can read a *consumers.Client without a method in
+// the public API.
+var (
+	// HandlersOf returns the handlers of a client, or the error of an invalid registration.
+	HandlersOf func(client any) (*Handlers, error)
+	// ProgramOf is like HandlersOf, and also reads the client's settings.
+	ProgramOf func(client any) (Program, error)
+)
 
 // Serve serves only the program's handlers, until ctx is canceled or the service fails.
-func (p Program) Serve(ctx context.Context, svc service.Service) error {
+func (p Program) Serve(ctx context.Context) error {
+	svc := p.Service
+	if !p.HasAddresses() {
+		if err := p.Discover(ctx, &svc.Config); err != nil {
+			return fmt.Errorf("consumers: %w", err)
+		}
+	}
 	svc.Name = heartbeat.Handlers(p.Handlers.Names())
 	return Run(ctx, svc, Config{Handlers: p.Handlers, Worker: process.WorkerName(), Lookup: config.OSLookup()})
 }

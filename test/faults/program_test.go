@@ -91,6 +91,7 @@ func (in *installation) deployCodeAndFile() {
 	in.editFiles("consumers/payment.yaml", "input:\n", "input:\n  guest: \"{{ event.guest }}\"\n")
 	require.Contains(in.t, in.checkRelease(firstRelease, 1), "input.guest is not a field")
 	in.checkRelease(guestRelease, 0)
+	in.requireCheckKeepsHandler()
 
 	in.hotel.takeBookings()
 	in.install()
@@ -111,6 +112,18 @@ func (in *installation) deployCodeAndFile() {
 	in.ebb.Run(0, "apply", "--wait=2m")
 	in.bookUntilDelivered()
 	require.True(in.t, sentGuest.Load(), "no charge had the new field")
+}
+
+// requireCheckKeepsHandler checks a project that has lost both the payment's file and its handler, as in a rollback.
+func (in *installation) requireCheckKeepsHandler() {
+	project := in.t.TempDir()
+	require.NoError(in.t, os.Mkdir(filepath.Join(project, "consumers"), 0o755))
+	refusal := in.ebb.With("EBB_CHECK_FILES="+project).Run(harness.ExitFailed, "run", replica)
+	require.Contains(in.t, refusal, "destination payment has no file, but is still in use")
+
+	check := in.ebb.With("EBB_CHECK_FILES="+project, releaseVariable+"="+firstRelease).NewProgram("check", os.Args[0])
+	check.Launch()
+	require.Zero(in.t, check.Wait(), "a registered destination may keep its handler")
 }
 
 // checkRelease checks the project's files against a release, requires the exit code, and returns the output.

@@ -39,11 +39,11 @@ type handlerCall = consumers.Call[handlerInput]
 func (w *world) newCaller(destination string) (*gocall.Caller, error) {
 	client := consumers.NewClient(consumers.Config{})
 	consumers.Add(client, destination, handler{w, destination})
-	program, err := host.ProgramOf(client)
+	handlers, err := host.HandlersOf(client)
 	if err != nil {
 		return nil, err
 	}
-	return &gocall.Caller{Handler: program.Handlers.ByName[destination], Locks: gocall.NoLocks{}}, nil
+	return &gocall.Caller{Handler: handlers.ByName[destination], Locks: gocall.NoLocks{}}, nil
 }
 
 func (h handler) Do(_ context.Context, call handlerCall) (handlerOutput, error) {

@@ -11,10 +11,10 @@ func SampleHandlers(simulatorURL string) (*host.Handlers, error) {
 	baseURL, _ := simulatorLookup(simulatorURL).Env(inventory.URLVariable) // the handler reports a missing one
 	client := consumers.NewClient(consumers.Config{})
 	consumers.Add(client, "inventory", inventory.NewHandler(baseURL))
-	program, err := host.ProgramOf(client)
+	handlers, err := host.HandlersOf(client)
 	if err != nil {
 		return nil, err
 	}
-	program.Handlers.MayBeUnused = true
-	return program.Handlers, nil
+	handlers.MayBeUnused = true
+	return handlers, nil
 }

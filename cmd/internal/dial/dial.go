@@ -163,8 +163,8 @@ func (NoEncoder) Encode(context.Context, schemas.Event) ([]byte, error) {
 	return nil, errors.New("this command cannot publish events")
 }
 
-// Session opens a session and loads its encoder. It fails if the database is unavailable, or lacks
-// the schemas of a registry that is.
+// Session opens a session and loads its encoder. It fails if the database is unavailable, or if the registry is down
+// and its schemas are not stored.
 func (d Dialer) Session(ctx context.Context, conns int32) (*service.Session, error) {
 	pool, err := d.Pool(ctx, 1)
 	if err != nil {

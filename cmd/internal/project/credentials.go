@@ -14,16 +14,16 @@ const (
 	TokenFile = secretsDir + "/admin-token"
 
 	usersFile = secretsDir + "/users/users.yaml"
-	// settingsFile is the file from which Compose reads variables.
-	settingsFile = ".env"
+	// SettingsFile is the file from which Compose reads variables.
+	SettingsFile = ".env"
 )
 
 // generateCredentials writes the passwords and the users file of the project in dir, unless they exist. It returns the
 // paths that it has written. secrets/ must already be closed to other users.
-func generateCredentials(dir string, layout Layout, isNew bool) (written []string, err error) {
-	if !exists(dir, settingsFile) {
-		path := filepath.Join(dir, settingsFile)
-		if err := os.WriteFile(path, newSettings(layout, isNew), 0o600); err != nil {
+func generateCredentials(dir string, layout Layout, writesJSON bool) (written []string, err error) {
+	if !exists(dir, SettingsFile) {
+		path := filepath.Join(dir, SettingsFile)
+		if err := os.WriteFile(path, newSettings(layout, writesJSON), 0o600); err != nil {
 			return nil, err
 		}
 		written = append(written, path)
@@ -44,16 +44,25 @@ func generateCredentials(dir string, layout Layout, isNew bool) (written []strin
 	return append(written, filepath.Join(dir, usersFile)), nil
 }
 
-// newSettings returns the settings of the Compose stack, with new passwords. Only a new project gets an event format,
-// because another one may have a database that stores Avro.
-func newSettings(layout Layout, isNew bool) []byte {
+// checkSettings returns a warning if the project's settings are another application's.
+func checkSettings(dir string) (warnings []string) {
+	path := filepath.Join(dir, SettingsFile)
+	text, _ := os.ReadFile(path) // Compose reports a file that it cannot read
+	if bytes.Contains(text, []byte("EBB_DB_PASSWORD")) {
+		return nil
+	}
+	return []string{path + " lacks the passwords of Ebb's database; move it aside, run this command again, and merge the two files"}
+}
+
+// newSettings returns the settings of the Compose stack, with new passwords.
+func newSettings(layout Layout, writesJSON bool) []byte {
 	text := []byte(`# Settings of docker-compose.yml. Back up this file, and keep it out of Git. It can also override
 # the ports, as in CONSOLE_PORT=9000.
 
 # These cannot change after the first start. The namespace is optional.
 EBB_NAMESPACE=
 `)
-	if isNew {
+	if writesJSON {
 		text = append(text, "EBB_EVENT_FORMAT=json\n"...)
 	}
 	accounts := []string{"POSTGRES", "EBB_DB"}

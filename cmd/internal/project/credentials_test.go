@@ -17,7 +17,7 @@ func TestCredentials_AreGeneratedOnceForEachProject(t *testing.T) {
 	other := t.TempDir()
 	initProject(t, dir)
 	initProject(t, other)
-	for _, name := range []string{settingsFile, TokenFile} {
+	for _, name := range []string{SettingsFile, TokenFile} {
 		require.NotEqual(t, readText(t, dir, name), readText(t, other, name))
 		info, err := os.Stat(filepath.Join(dir, name))
 		require.NoError(t, err)
@@ -33,16 +33,43 @@ func TestCredentials_AreGeneratedOnceForEachProject(t *testing.T) {
 	require.Empty(t, initProject(t, dir).Written)
 }
 
-func TestCredentials_OnlyANewProjectGetsAnEventFormat(t *testing.T) {
+func TestCredentials_ChooseJSONUnlessADatabaseMayHaveAvro(t *testing.T) {
+	t.Parallel()
+	for _, test := range []struct {
+		existing string
+		layout   Layout
+		want     bool
+	}{
+		{existing: "README.md", want: true},
+		{existing: "README.md", layout: Layout{Separate: true}, want: true},
+		{existing: "sources/order.yaml", want: true}, // a clone, whose Compose file chooses JSON
+		{existing: "sources/order.yaml", layout: Layout{Separate: true}},
+		{existing: ".ebb/run.json"},
+	} {
+		dir := t.TempDir()
+		writeForeign(t, dir, test.existing)
+		_, err := Init(dir, InitOptions{Layout: test.layout})
+		require.NoError(t, err)
+		require.Equal(t, test.want, strings.Contains(readText(t, dir, SettingsFile), "\nEBB_EVENT_FORMAT=json\n"), test)
+	}
+}
+
+func TestCredentials_WarnOfAnotherApplicationsSettings(t *testing.T) {
+	t.Parallel()
+	dir := t.TempDir()
+	writeForeign(t, dir, "sources/order.yaml")
+	writeForeign(t, dir, SettingsFile)
+	require.Contains(t, strings.Join(initProject(t, dir).Warnings, "\n"), "lacks the passwords")
+}
+
+// A team that deploys to a platform has no use for the Compose files.
+func TestChooseLayout_RecognizesProgramByItsDockerfile(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
 	initProject(t, dir)
-	require.Contains(t, readText(t, dir, settingsFile), "\nEBB_EVENT_FORMAT=json\n")
-
-	for _, earlier := range []string{"sources/order.yaml", ".ebb/run.json"} {
-		dir := t.TempDir()
-		writeForeign(t, dir, earlier)
-		initProject(t, dir)
-		require.NotContains(t, readText(t, dir, settingsFile), "EBB_EVENT_FORMAT")
-	}
+	require.NoError(t, os.Remove(filepath.Join(dir, composeFile)))
+	require.NoError(t, os.RemoveAll(filepath.Join(dir, "deploy")))
+	layout, err := ChooseLayout(dir, Layout{})
+	require.NoError(t, err)
+	require.Zero(t, layout)
 }

@@ -42,13 +42,14 @@ type Initialized struct {
 	Written []string `json:"written"`
 	// Kept lists the existing files that differ from those of a new project.
 	Kept []string `json:"kept"`
-	// Warnings names the secrets that other users can read, or that Ebb's containers may be unable to read.
+	// Warnings names the secrets that are missing, that other users can read, or that Ebb's containers may be unable to read.
 	Warnings []string `json:"warnings,omitempty"`
 }
 
 // Init writes the missing files of a project in dir, and hides its secrets from other users.
 func Init(dir string, opts InitOptions) (Initialized, error) {
-	isNew := !isProject(dir) && !exists(dir, ".ebb") // `ebb up` keeps its database there
+	// An existing project may have a database that stores Avro: that of `ebb up`, or that of its separate services.
+	mayHaveAvro := exists(dir, ".ebb") || isProject(dir) && opts.Layout.Separate
 	files, err := projectFiles(dir, opts)
 	if err != nil {
 		return Initialized{}, err
@@ -74,8 +75,9 @@ func Init(dir string, opts InitOptions) (Initialized, error) {
 	if err != nil {
 		return Initialized{}, err
 	}
-	generated, err := generateCredentials(dir, opts.Layout, isNew)
+	generated, err := generateCredentials(dir, opts.Layout, !mayHaveAvro)
 	result.Written = append(result.Written, generated...)
+	result.Warnings = append(result.Warnings, checkSettings(dir)...)
 	return result, err
 }
 

@@ -95,7 +95,7 @@ func checkUnused(dir string) error {
 	}
 	for _, entry := range entries {
 		name := entry.Name()
-		isHidden := strings.HasPrefix(name, ".") && name != settingsFile
+		isHidden := strings.HasPrefix(name, ".") && name != SettingsFile
 		if !isHidden && !slices.Contains([]string{"README.md", "LICENSE"}, name) {
 			return cmderr.Usage(fmt.Errorf("%s already exists, so nothing was written; give the project its own directory, such as %s",
 				filepath.Join(dir, name), filepath.Join(dir, "ebb")))
@@ -112,7 +112,8 @@ func readLayout(dir string) (present Layout, hasProgram bool) {
 		return bytes.Contains(content, []byte(text))
 	}
 	present.Separate = exists(dir, deploy.ComposeFile) || mentions(composeFile, deploy.ComposeFile)
-	hasProgram = !present.Separate && (mentions(composeFile, deploy.StackLabel) || mentions(deploy.Script, ModuleFile))
+	buildsProgram := mentions("Dockerfile", ModuleFile) || mentions(deploy.Script, ModuleFile)
+	hasProgram = !present.Separate && (buildsProgram || mentions(composeFile, deploy.StackLabel))
 	present.Chart = mentions("Chart.yaml", "\nname: ebb\n") || present.Separate && exists(dir, "values.production.yaml")
 	present.Schemas = exists(dir, jsonschema.Dir)
 	return present, hasProgram

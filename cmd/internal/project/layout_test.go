@@ -78,6 +78,7 @@ func TestLayout_MovesToSeparateServicesOnlyWithoutTheOldDeployment(t *testing.T)
 		_, err := ChooseLayout(dir, Layout{Separate: true})
 		require.ErrorContains(t, err, "deployed as one program")
 		require.NoError(t, os.Remove(filepath.Join(dir, name)))
+	require.NoError(t, os.Remove(filepath.Join(dir, "Dockerfile")))
 	}
 	initWith(t, dir, Layout{Separate: true})
 	require.Contains(t, readText(t, dir, "docker-compose.yml"), "deploy/compose/ebb.yml")

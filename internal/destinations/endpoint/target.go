@@ -28,7 +28,7 @@ type target struct {
 func newTarget(s, latest *config.Spec, c sagastore.Claimed, request render.Request) target {
 	t := target{Claimed: c, request: request, spec: s, pinned: s.Call(c.Dir, c.Route)}
 	t.latest = t.pinned
-	if latest.Hash != s.Hash { // comparing a call with itself costs nothing, unlike comparing it with a copy
+	if latest.Hash != s.Hash { // the same file has the same call, so it needs no comparison
 		t.latest = cmp.Or(latest.SameCall(s, c.Dir, c.Route), t.pinned)
 	}
 	return t

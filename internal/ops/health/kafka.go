@@ -252,7 +252,7 @@ func checkSchemas(ctx context.Context, p *probe) error {
 		return err
 	}
 	if len(p.Registry.URLs) == 0 {
-		// Only a source can need the registry of a JSON installation, and the monitor then has its URL.
+		// A JSON installation needs a registry only for an Avro source. If it has one, the monitor's result is used.
 		if _, isMonitored := p.monitorResult(check{name: p.result.Check}); format == schemas.JSON && !isMonitored {
 			return nil
 		}

@@ -17,7 +17,7 @@ type FormatError struct{ Stored, Wanted schemas.Format }
 
 func (e *FormatError) Error() string {
 	return fmt.Sprintf("this installation writes its events as %s, and cannot change to %s. Nothing was changed. "+
-		"Set EBB_EVENT_FORMAT or --event-format to %s, or leave both unset", e.Stored.Name(), e.Wanted.Name(), e.Stored)
+		"Set EBB_EVENT_FORMAT or --event-format to %s", e.Stored.Name(), e.Wanted.Name(), e.Stored)
 }
 
 // EventFormat returns the format that a database has, or will have once it is migrated. wanted is the setting, or "" if there

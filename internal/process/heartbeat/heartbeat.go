@@ -172,6 +172,15 @@ func (r *Reporter) storedName() string {
 	return r.Service + handlersSeparator + Handlers(r.Handlers)
 }
 
+// predecessors returns the services whose dead instances this process stands in for. A project's first Go handler turns
+// `ebb run all` into a program of its own.
+func (r *Reporter) predecessors() []string {
+	if r.Service == All || r.Service == Library {
+		return []string{All, Library}
+	}
+	return []string{r.Service}
+}
+
 // serviceSQL is a stored name without the handlers that storedName adds.
 const serviceSQL = `split_part(service, '` + handlersSeparator + `', 1)`
 
@@ -179,14 +188,14 @@ const heartbeatSQL = `WITH updated AS (
 	UPDATE ebb.services SET seen_at = clock_timestamp(), failures = $5, exit_error = $6, report = $7 WHERE id = $1 RETURNING id
 ), expired AS ( -- replicas that were scaled down without a clean shutdown
 	DELETE FROM ebb.services
-	WHERE ` + serviceSQL + ` = $8 AND seen_at < statement_timestamp() - interval '1 hour' AND NOT ` + connectedSQL + `
+	WHERE ` + serviceSQL + ` = ANY ($8) AND seen_at < statement_timestamp() - interval '1 hour' AND NOT ` + connectedSQL + `
 )
 INSERT INTO ebb.services (id, service, host, pid, failures, exit_error, report)
 	SELECT $1, $2, $3, $4, $5, $6, $7 WHERE NOT EXISTS (SELECT FROM updated)`
 
 // replaceSQL removes one instance that died before this one started.
 const replaceSQL = `DELETE FROM ebb.services WHERE id = (
-	SELECT id FROM ebb.services WHERE ` + serviceSQL + ` = $2 AND NOT ` + connectedSQL + `
+	SELECT id FROM ebb.services WHERE ` + serviceSQL + ` = ANY ($2) AND NOT ` + connectedSQL + `
 		AND seen_at NOT BETWEEN (SELECT min(started_at) FROM ebb.services WHERE id = $1) AND clock_timestamp()
 	ORDER BY seen_at DESC LIMIT 1 FOR UPDATE SKIP LOCKED)`
 
@@ -197,7 +206,7 @@ func (r *Reporter) heartbeat(ctx context.Context, failures []string, exitError s
 	if r.replaced {
 		return nil
 	}
-	n, err := r.exec(ctx, replaceSQL, r.id, r.Service)
+	n, err := r.exec(ctx, replaceSQL, r.id, r.predecessors())
 	r.replaced = n > 0
 	return err
 }
@@ -221,7 +230,8 @@ func (r *Reporter) publish(ctx context.Context, failures []string, exitError str
 		report = r.Report()
 	}
 	host, _ := os.Hostname()
-	_, err := r.exec(ctx, heartbeatSQL, r.id, r.storedName(), host, os.Getpid(), messages, sanitize(exitError), []byte(report), r.Service)
+	_, err := r.exec(ctx, heartbeatSQL, r.id, r.storedName(), host, os.Getpid(), messages, sanitize(exitError), []byte(report),
+		r.predecessors())
 	return err
 }
 

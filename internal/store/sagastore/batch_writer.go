@@ -13,7 +13,7 @@ type BatchConfig[T any] struct {
 	// Max is the maximum batch size, at least 1.
 	Max int
 	// Expected returns the keys of the members that belong with the first of a batch, including its own. The batch waits up
-	// to MaxWait for them, but not once it has any other member. If Expected is nil, no batch waits.
+	// to MaxWait for them. It stops waiting as soon as an unexpected member arrives. If Expected is nil, no batch waits.
 	Expected func(first T) []any
 	MaxWait  time.Duration
 	// Key identifies what a member modifies. A batch has at most one member per key.
