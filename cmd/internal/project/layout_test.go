@@ -74,11 +74,10 @@ func TestLayout_MovesToSeparateServicesOnlyWithoutTheOldDeployment(t *testing.T)
 	dir := t.TempDir()
 	initWith(t, dir, Layout{})
 	initWith(t, dir, Layout{Chart: true})
-	for _, name := range []string{"docker-compose.yml", "deploy/compose/deploy"} {
+	for _, name := range []string{"docker-compose.yml", "deploy/compose/deploy", "Dockerfile"} {
 		_, err := ChooseLayout(dir, Layout{Separate: true})
 		require.ErrorContains(t, err, "deployed as one program")
 		require.NoError(t, os.Remove(filepath.Join(dir, name)))
-	require.NoError(t, os.Remove(filepath.Join(dir, "Dockerfile")))
 	}
 	initWith(t, dir, Layout{Separate: true})
 	require.Contains(t, readText(t, dir, "docker-compose.yml"), "deploy/compose/ebb.yml")
