@@ -98,6 +98,10 @@ func (v *Version) firstWatermark(registered sources.Set, present *Watermark) *Wa
 func (c *catalog) planTime(e *Event) time.Time {
 	at := e.CreatedAt
 	o := e.Origin
+	// A recovery's record is new, however old its row is. A destination that was added in between must not receive it.
+	if !o.RowTime.IsZero() && o.RowTime.Before(at) {
+		return o.RowTime
+	}
 	if o.Topic == "" || at.IsZero() || e.republished() {
 		return at
 	}
