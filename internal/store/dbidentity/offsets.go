@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"time"
 
 	"github.com/jackc/pgx/v5"
 	"github.com/twmb/franz-go/pkg/kadm"
@@ -11,6 +12,7 @@ import (
 
 	"github.com/ebbline/ebb/internal/kafka/groupconsumer"
 	"github.com/ebbline/ebb/internal/kafka/topics"
+	"github.com/ebbline/ebb/internal/process/sleep"
 	"github.com/ebbline/ebb/internal/store/sagastore"
 )
 
@@ -22,8 +24,7 @@ func (c *Checker) checkOffsets(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	admin := kadm.NewClient(c.kafka.client)
-	committed := admin.FetchManyOffsets(ctx, groups...) // read first, because stored offsets advance first
+	committed := c.fetchOffsets(ctx, groups) // read first, because stored offsets advance first
 	known, err := sagastore.AllOffsets(ctx, c.conn)
 	if err != nil {
 		return err
@@ -53,6 +54,30 @@ func (c *Checker) checkOffsets(ctx context.Context) error {
 		}
 	}
 	return nil
+}
+
+// coordinatorWait is how long a broker that has just started may take to create or load its topic of offsets.
+const coordinatorWait = time.Minute
+
+// fetchOffsets returns the committed offsets of the groups. It waits for their coordinators.
+func (c *Checker) fetchOffsets(ctx context.Context, groups []string) kadm.FetchOffsetsResponses {
+	admin := kadm.NewClient(c.kafka.client)
+	deadline := time.Now().Add(coordinatorWait)
+	for {
+		committed := admin.FetchManyOffsets(ctx, groups...)
+		if !lacksCoordinator(committed) || time.Now().After(deadline) || !sleep.For(ctx, 500*time.Millisecond) {
+			return committed
+		}
+	}
+}
+
+func lacksCoordinator(committed kadm.FetchOffsetsResponses) bool {
+	for _, response := range committed {
+		if errors.Is(response.Err, kerr.CoordinatorNotAvailable) || errors.Is(response.Err, kerr.CoordinatorLoadInProgress) {
+			return true
+		}
+	}
+	return false
 }
 
 // groups returns the consumer groups whose offsets belong in the database. It also derives them
