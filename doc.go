@@ -18,6 +18,8 @@
 // The process is yours, so Run changes none of its settings, and handles no signal. The ebb command sets GOGC to 400 for
 // itself, because Ebb's allocations are short-lived. Your program uses less processor time if you do the same.
 //
+// The Prometheus client imports package expvar, which adds /debug/vars to [net/http.DefaultServeMux]. Ebb never serves that mux.
+//
 // # Deployment
 //
 // Deploy code and files together. If EBB_CHECK_FILES names a project's directory, Run only checks its destination files

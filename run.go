@@ -35,8 +35,15 @@ func Run(ctx context.Context, client *consumers.Client) error {
 }
 
 func serve(ctx context.Context, program host.Program) error {
-	if !program.HasAddresses() {
+	hasDSN := program.Service.DSN != ""
+	hasBrokers := len(program.Service.Brokers) > 0
+	switch {
+	case !hasDSN && !hasBrokers:
 		return program.Serve(ctx)
+	case !hasDSN:
+		return errors.New("ebb: EBB_DSN is not set; to run beside `ebb up`, unset EBB_BROKERS too")
+	case !hasBrokers:
+		return errors.New("ebb: EBB_BROKERS is not set; to run beside `ebb up`, unset EBB_DSN too")
 	}
 	cfg, err := readSettings(program.Service)
 	if err != nil {

@@ -67,6 +67,13 @@ func TestRun_RejectsSettingsOfSeparateServices(t *testing.T) {
 	}
 }
 
+func TestRun_NamesMissingAddress(t *testing.T) {
+	t.Setenv("EBB_BROKERS", "")
+	client := consumers.NewClient(consumers.Config{DSN: "host=" + t.TempDir()})
+	consumers.Add(client, "charge", charge{})
+	require.ErrorContains(t, Run(t.Context(), client), "EBB_BROKERS is not set")
+}
+
 func TestRun_RequiresSignInBeyondLoopback(t *testing.T) {
 	t.Setenv("EBB_HTTP", "0.0.0.0:0")
 	require.ErrorContains(t, Run(t.Context(), newClient(t, "charge")), "requires authentication")

@@ -55,9 +55,7 @@ func (h *host) addHandlers(g *lifecycle.Group) error {
 	h.ops.Check("handlers", h.checkRegistered)
 	h.ops.Check("handler calls", func(context.Context) error { return h.Handlers.hung.Err() })
 	g.Add("handlers", func(ctx context.Context) error {
-		if err := h.checkRegistered(ctx); err != nil {
-			h.session.Logger.WarnContext(ctx, "the destination files do not match the handlers", "error", err)
-		}
+		h.warnIfUnfit(ctx)
 		<-ctx.Done()
 		stop()
 		return nil
@@ -75,12 +73,26 @@ func (h *host) abandonAfter(grace time.Duration) <-chan struct{} {
 	return abandon
 }
 
-// checkRegistered fails if a handler has no destination file, or another file reads a field that its output lacks.
+func (h *host) warnIfUnfit(ctx context.Context) {
+	versions, err := h.session.Store.Registry.Versions(ctx)
+	if err != nil { // the readiness check tries again
+		return
+	}
+	if err := h.checkVersions(versions); err != nil {
+		h.session.Logger.WarnContext(ctx, "the destination files do not match the handlers", "error", err)
+	}
+}
+
 func (h *host) checkRegistered(ctx context.Context) error {
 	versions, err := h.session.Store.Registry.Versions(ctx)
 	if err != nil {
 		return err
 	}
+	return h.checkVersions(versions)
+}
+
+// checkVersions fails if a handler has no destination file, or another file reads a field that its output lacks.
+func (h *host) checkVersions(versions []*sagastore.Version) (err error) {
 	latest := sagastore.Latest(versions)
 	if !h.Handlers.MayBeUnused {
 		err = h.Handlers.RequireFiles(nil, latest)

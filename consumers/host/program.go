@@ -19,9 +19,6 @@ type Program struct {
 	Discover func(ctx context.Context, addresses *service.Config) error
 }
 
-// HasAddresses reports whether the program knows its servers. If not, it runs beside `ebb up`.
-func (p Program) HasAddresses() bool { return p.Service.DSN != "" && len(p.Service.Brokers) > 0 }
-
 // Package consumers sets these functions, so that Ebb's other packages can read a *consumers.Client without a method in
 // the public API.
 var (
@@ -34,7 +31,7 @@ var (
 // Serve serves only the program's handlers, until ctx is canceled or the service fails.
 func (p Program) Serve(ctx context.Context) error {
 	svc := p.Service
-	if !p.HasAddresses() {
+	if svc.DSN == "" || len(svc.Brokers) == 0 {
 		if err := p.Discover(ctx, &svc.Config); err != nil {
 			return fmt.Errorf("consumers: %w", err)
 		}
