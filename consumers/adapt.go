@@ -39,7 +39,7 @@ func adapt[In, Out any](h Handler[In, Out]) gocall.Handler {
 
 func adaptDo[In, Out any](h Handler[In, Out]) gocall.Func {
 	return func(ctx context.Context, c gocall.Call) ([]byte, error) {
-		call, err := decodeCall[In](c, gocall.RequireFields)
+		call, err := decodeCall[In](c)
 		if err != nil {
 			return nil, err
 		}
@@ -49,7 +49,7 @@ func adaptDo[In, Out any](h Handler[In, Out]) gocall.Func {
 
 func adaptFind[In, Out any](h Finder[In, Out]) gocall.Func {
 	return func(ctx context.Context, c gocall.Call) ([]byte, error) {
-		call, err := decodeCall[In](c, gocall.RejectRenamedFields)
+		call, err := decodeCall[In](c)
 		if err != nil {
 			return nil, err
 		}

@@ -42,15 +42,16 @@ func isEmpty(v reflect.Value) bool {
 	}
 }
 
-// decodeCall decodes the input of c, after check has compared its fields with those of In.
-func decodeCall[In any](c gocall.Call, check func(name string, data []byte, t reflect.Type) error) (Call[In], error) {
+// decodeCall decodes the input of c. No method may receive a zero value in place of a required field, even if the input is
+// older than that field: a refund would lack its currency.
+func decodeCall[In any](c gocall.Call) (Call[In], error) {
 	call := Call[In]{
 		IdempotencyKey: c.Key,
 		Event:          Event(c.Event),
 		UndoReason:     UndoReason{Cause: Cause(c.UndoReason.Cause), RejectedBy: c.UndoReason.RejectedBy, Message: c.UndoReason.Message},
 		Traceparent:    c.Traceparent,
 	}
-	err := check("input", c.Input, reflect.TypeFor[In]())
+	err := gocall.RequireFields("input", c.Input, reflect.TypeFor[In]())
 	if err != nil {
 		return call, err
 	}
@@ -60,7 +61,7 @@ func decodeCall[In any](c gocall.Call, check func(name string, data []byte, t re
 
 // decodePendingCall decodes the arguments of Poll and Abort.
 func decodePendingCall[In, Out any](c gocall.Call) (call Call[In], pending Out, err error) {
-	call, err = decodeCall[In](c, gocall.RejectRenamedFields)
+	call, err = decodeCall[In](c)
 	if err != nil {
 		return call, pending, err
 	}
@@ -84,7 +85,7 @@ func decodePending[Out any](c gocall.Call) (pending Out, err error) {
 
 // decodeUndoCall decodes the arguments of Undo. The output of an undo by key is zero.
 func decodeUndoCall[In, Out any](c gocall.Call) (call Call[In], output Out, err error) {
-	call, err = decodeCall[In](c, gocall.RejectRenamedFields)
+	call, err = decodeCall[In](c)
 	if err != nil {
 		return call, output, err
 	}

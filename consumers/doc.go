@@ -204,8 +204,8 @@
 // Undo until you add a field for that key. In an input, or an output that a callback can supply, Ebb
 // notices only the renaming of a required field.
 //
-// Add a field as an optional one, because older steps lack it. Deploy the code before the file that
-// supplies the field. In the other order, steps wait until the code has arrived.
+// Add a field as an optional one, because older steps lack it. If an input lacks a required field, Ebb parks
+// the step instead of calling any method. If the file that supplies a field arrives before the code, steps wait.
 //
 // Older steps keep using the optional methods of their version of the file. To retire one, set its key
 // to false, as in "poll: false". Remove the method once no such step can be pending or be undone.

@@ -328,21 +328,30 @@ func TestDecodeOutput_AcceptsAddedFieldsButNotRenamedOnes(t *testing.T) {
 func TestUndo_RunsAfterRollback(t *testing.T) {
 	t.Parallel()
 	h := &fake{}
-	_, err := adapt(h).Undo(t.Context(), gocall.Call{Input: []byte("{}"), Output: []byte(`{"id":7,"pin":"1","added":true}`)})
+	_, err := adapt(h).Undo(t.Context(), gocall.Call{Input: []byte(`{"id":1}`), Output: []byte(`{"id":7,"pin":"1","added":true}`)})
 	require.NoError(t, err)
 	require.Equal(t, record{ID: 7, PIN: "1"}, h.undone[1])
 }
 
+func TestUndo_ParksInputWithoutRequiredField(t *testing.T) {
+	t.Parallel()
+	h := &fake{}
+	_, err := adapt(h).Undo(t.Context(), gocall.Call{Input: []byte("{}"), Output: []byte(`{"id":7}`)})
+	require.Equal(t, saga.OutcomeParked, gocall.OutcomeOf(err))
+	require.ErrorContains(t, err, "input.id is missing")
+	require.Empty(t, h.undone)
+}
+
 func TestUndo_RejectsNilPointer(t *testing.T) {
 	t.Parallel()
-	_, err := adapt(findFunc[*record](nil)).Undo(t.Context(), gocall.Call{Input: []byte("{}"), Output: []byte("null")})
+	_, err := adapt(findFunc[*record](nil)).Undo(t.Context(), gocall.Call{Input: []byte(`{"id":1}`), Output: []byte("null")})
 	require.ErrorContains(t, err, "nil pointer")
 }
 
 func TestFind_RejectsEmptyOutput(t *testing.T) {
 	t.Parallel()
 	find := func(output any) error {
-		_, err := adapt(findFunc[any](func(string) (any, error) { return output, nil })).Find(t.Context(), gocall.Call{Input: []byte("{}")})
+		_, err := adapt(findFunc[any](func(string) (any, error) { return output, nil })).Find(t.Context(), gocall.Call{Input: []byte(`{"id":1}`)})
 		return err
 	}
 	for _, output := range []any{nil, record{}, &record{}, (*record)(nil), "", 0, []record{}} {
@@ -399,7 +408,7 @@ func TestFind_WaitsForOverdueCall(t *testing.T) {
 			returned = true
 			return 1, nil
 		}))}
-		call := gocall.Call{Input: []byte("{}"), Timeout: time.Second}
+		call := gocall.Call{Input: []byte(`{"id":1}`), Timeout: time.Second}
 		require.Equal(t, saga.OutcomeUnknown, caller.Find(t.Context(), saga.Do, call).Outcome)
 		require.True(t, returned)
 	})

@@ -18,16 +18,6 @@ func RequireFields(name string, data []byte, t reflect.Type) error {
 	return compareFields(name, data, t).err()
 }
 
-// RejectRenamedFields is like RequireFields for a value that another release of the handler may have stored.
-// It assumes that a missing field was added since, unless data also has a key that t lacks.
-func RejectRenamedFields(name string, data []byte, t reflect.Type) error {
-	c := compareFields(name, data, t)
-	if !c.hasUnknown {
-		return nil
-	}
-	return c.err()
-}
-
 // RejectRenamedOutput returns an error that parks the step if a field of t may have had another name when output was stored.
 // That is so if an object has a value that no field reads, and also lacks a field. The field may be optional, because an
 // undo without the ID of its charge could report a success. That would be too strict for an input, which may be a whole event.
@@ -39,8 +29,9 @@ func RejectRenamedOutput(output []byte, t reflect.Type) error {
 	return c.renameErr()
 }
 
-// RejectForeignOutput is like RejectRenamedFields, but also rejects an object that has only unknown keys, even if all of its
-// fields are optional. It is for an output that may be the payload of a callback, in which unknown keys are normal.
+// RejectForeignOutput is for an output that may be the payload of a callback, in which unknown keys are normal. It assumes
+// that a missing field was added since, unless the output also has a key that t lacks. It rejects an object that has only
+// unknown keys, even if all of its fields are optional.
 func RejectForeignOutput(output []byte, t reflect.Type) error {
 	c := compareFields("output", output, t)
 	switch {

@@ -149,12 +149,6 @@ func TestRequireFields(t *testing.T) {
 	}
 }
 
-func TestRejectRenamedFields(t *testing.T) {
-	t.Parallel()
-	require.NoError(t, RejectRenamedFields("input", []byte(`{"note":"x"}`), accounts.In), "Enabled was added")
-	require.Error(t, RejectRenamedFields("input", []byte(`{"active":true}`), accounts.In))
-}
-
 func TestWithoutMasked(t *testing.T) {
 	t.Parallel()
 	got, err := WithoutMasked([]byte(`{"total":"***","note":"a"}`), accounts.Out)
