@@ -29,7 +29,7 @@ PostgreSQL and Kafka: a Dockerfile, a Compose file, generated passwords, and a u
 needs an empty directory. See docs/guides/one-process.md.
 
 In an existing project, it keeps the layout, and writes only the missing files. It always closes secrets/ to everyone but
-you and Ebb's containers.
+you and Ebb's containers, and adds the patterns for .env and .ebb/ to a .gitignore that lacks them.
 
 Examples:
 
@@ -77,11 +77,11 @@ func (c *initCmd) print(w io.Writer, result project.Initialized, opts project.In
 	for _, path := range c.summarize(result.Written) {
 		fmt.Fprintf(w, "wrote %s\n", path)
 	}
+	for _, path := range result.Extended {
+		fmt.Fprintf(w, "extended %s, so that Git ignores the project's secrets\n", path)
+	}
 	for _, path := range result.Kept {
 		fmt.Fprintf(w, "kept %s, which differs from that of a new project\n", path)
-		if path == filepath.Join(c.Dir, ".gitignore") {
-			printWarnings(w, []string{"make sure that it lists .env and .ebb/"})
-		}
 	}
 	printWarnings(w, result.Warnings)
 	deployment := "run `" + deploy.Script + "`"

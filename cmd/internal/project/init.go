@@ -40,13 +40,15 @@ type InitOptions struct {
 // Initialized is the result of [Init]. It omits the files that were already up to date.
 type Initialized struct {
 	Written []string `json:"written"`
-	// Kept lists the existing files that differ from those of a new project.
+	// Extended lists the existing .gitignore files that lacked patterns.
+	Extended []string `json:"extended,omitempty"`
+	// Kept lists the other existing files that differ from those of a new project.
 	Kept []string `json:"kept"`
 	// Warnings names the secrets that are missing, that other users can read, or that Ebb's containers may be unable to read.
 	Warnings []string `json:"warnings,omitempty"`
 }
 
-// Init writes the missing files of a project in dir, and hides its secrets from other users.
+// Init writes the missing files of a project in dir, and hides its secrets from Git and from other users.
 func Init(dir string, opts InitOptions) (Initialized, error) {
 	// An existing project may have a database that stores Avro: that of `ebb up`, or that of its separate services.
 	mayHaveAvro := exists(dir, ".ebb") || isProject(dir) && opts.Layout.Separate
@@ -64,6 +66,14 @@ func Init(dir string, opts InitOptions) (Initialized, error) {
 			result.Written = append(result.Written, f.Path)
 		case err != nil:
 			return Initialized{}, err
+		case filepath.Base(f.Path) == gitignoreFile:
+			appended, err := completeGitignore(f, text)
+			if err != nil {
+				return Initialized{}, fmt.Errorf("cannot keep the project's secrets out of Git: %w", err)
+			}
+			if appended {
+				result.Extended = append(result.Extended, f.Path)
+			}
 		case !bytes.Equal(text, f.Text):
 			result.Kept = append(result.Kept, f.Path)
 		}
@@ -88,7 +98,7 @@ func projectFiles(dir string, opts InitOptions) ([]File, error) {
 		{Path: filepath.Join(dir, apply.DestinationDir, ".gitkeep")},
 		{Path: filepath.Join(dir, secretsDir, "sources", ".gitkeep")},
 		{Path: filepath.Join(dir, secretsDir, "destinations", ".gitkeep")},
-		{Path: filepath.Join(dir, secretsDir, ".gitignore"), Text: []byte("*\n!*/\n!.gitignore\n!.gitkeep\n")},
+		{Path: filepath.Join(dir, secretsDir, gitignoreFile), Text: []byte("*\n!*/\n!.gitignore\n!.gitkeep\n")},
 	}
 	for _, tree := range opts.Layout.trees() {
 		copies, err := embeddedFiles(tree.files, tree.from, filepath.Join(dir, tree.to))

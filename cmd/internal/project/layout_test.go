@@ -97,7 +97,7 @@ func TestLayout_AcceptsANewRepository(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
 	writeForeign(t, dir, ".git/HEAD", ".gitignore", "LICENSE", "README.md")
-	require.Len(t, initProject(t, dir).Kept, 2)
+	require.Equal(t, []string{filepath.Join(dir, "README.md")}, initProject(t, dir).Kept)
 }
 
 func TestLayout_AddsNothingToAnotherApplicationsPartOfAProject(t *testing.T) {

@@ -1,4 +1,4 @@
-// Package project writes the files of a user's project. It never overwrites a file.
+// Package project writes the files of a user's project. It never overwrites a file, and appends only to a .gitignore.
 //
 // A project is deployed either as one program or as separate services; see [Layout]. Both use the same names for the
 // deployment script, the secrets, the volumes and the service that runs commands, so that advice fits either one.
