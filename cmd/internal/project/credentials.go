@@ -7,6 +7,8 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"regexp"
+	"strings"
 )
 
 const (
@@ -23,7 +25,7 @@ const (
 func generateCredentials(dir string, layout Layout, writesJSON bool) (written []string, err error) {
 	if !exists(dir, SettingsFile) {
 		path := filepath.Join(dir, SettingsFile)
-		if err := os.WriteFile(path, newSettings(layout, writesJSON), 0o600); err != nil {
+		if err := os.WriteFile(path, newSettings(newStackName(dir), layout, writesJSON), 0o600); err != nil {
 			return nil, err
 		}
 		written = append(written, path)
@@ -54,14 +56,32 @@ func checkSettings(dir string) (warnings []string) {
 	return []string{path + " lacks the passwords of Ebb's database; move it aside, run this command again, and merge the two files"}
 }
 
-// newSettings returns the settings of the Compose stack, with new passwords.
-func newSettings(layout Layout, writesJSON bool) []byte {
-	text := []byte(`# Settings of docker-compose.yml. Back up this file, and keep it out of Git. It can also override
-# the ports, as in CONSOLE_PORT=9000.
+// nameWord matches a word that is valid in the name of a Compose project and of an image.
+var nameWord = regexp.MustCompile(`[a-z0-9]+`)
+
+// newStackName returns a unique name for the Compose project in dir. Compose's default is the directory's name, with
+// which two projects would share their containers and volumes.
+func newStackName(dir string) string {
+	dir, _ = filepath.Abs(dir) // the directory's name only helps people to recognize the stack
+	words := nameWord.FindAllString(strings.ToLower(filepath.Base(dir)), 3)
+	if len(words) == 0 {
+		words = []string{"ebb"}
+	}
+	return strings.Join(words, "-") + "-" + strings.ToLower(rand.Text()[:8])
+}
+
+// newSettings returns the settings of the Compose stack, with new passwords. They include the stack's name, because
+// the passwords fit only the volumes of that name.
+func newSettings(stackName string, layout Layout, writesJSON bool) []byte {
+	text := fmt.Appendf(nil, `# Settings of docker-compose.yml. Back up this file, and keep it out of Git. It can also override
+# the ports, as in CONSOLE_PORT=9000 and POSTGRES_PORT=15433.
+
+# Names the containers and their volumes. Every directory with a copy of this file controls the same stack.
+COMPOSE_PROJECT_NAME=%s
 
 # These cannot change after the first start. The namespace is optional.
 EBB_NAMESPACE=
-`)
+`, stackName)
 	if writesJSON {
 		text = append(text, "EBB_EVENT_FORMAT=json\n"...)
 	}
@@ -82,6 +102,7 @@ func writeUsers(dir string) error {
 		return err
 	}
 	text := fmt.Appendf(nil, `# Who may use the console and its API; see docs/guides/access-control.md. The token of admin is in %s.
+# If you lose it, see "Create a token" in that guide, and replace the hash below.
 users:
   - { name: admin, role: admin, token_sha256: "%x" }
 `, TokenFile, sha256.Sum256(bytes.TrimSpace(token)))

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"testing"
 
@@ -72,4 +73,45 @@ func TestChooseLayout_RecognizesProgramByItsDockerfile(t *testing.T) {
 	layout, err := ChooseLayout(dir, Layout{})
 	require.NoError(t, err)
 	require.Zero(t, layout)
+}
+
+func readStackName(t *testing.T, dir string) string {
+	t.Helper()
+	match := regexp.MustCompile(`(?m)^COMPOSE_PROJECT_NAME=(.*)$`).FindStringSubmatch(readText(t, dir, SettingsFile))
+	require.NotNil(t, match)
+	return match[1]
+}
+
+func TestSettings_GiveEachProjectItsOwnStack(t *testing.T) {
+	t.Parallel()
+	for name, prefix := range map[string]string{"ebb": "ebb", "магазин": "ebb", "_My Shop.v2_": "my-shop-v2", "$a#b": "a-b"} {
+		first := filepath.Join(t.TempDir(), name)
+		second := filepath.Join(t.TempDir(), name)
+		initProject(t, first)
+		initWith(t, second, Layout{Separate: true})
+		require.Regexp(t, "^"+prefix+"-[a-z0-9]{8}$", readStackName(t, first))
+		require.NotEqual(t, readStackName(t, first), readStackName(t, second))
+	}
+}
+
+func TestSettings_GiveACloneItsOwnStack(t *testing.T) {
+	t.Parallel()
+	const warning = "a new, empty installation"
+	dir := t.TempDir()
+	require.NotRegexp(t, warning, initProject(t, dir).Warnings)
+	original := readStackName(t, dir)
+	require.NoError(t, os.Remove(filepath.Join(dir, SettingsFile)))
+	require.Regexp(t, warning, initProject(t, dir).Warnings)
+	require.NotEqual(t, original, readStackName(t, dir))
+}
+
+// The volumes of a project without a name in its settings are named after its directory.
+func TestSettings_KeepTheStackOfAnEarlierRelease(t *testing.T) {
+	t.Parallel()
+	const settings = "EBB_DB_PASSWORD=earlier\n"
+	dir := t.TempDir()
+	initProject(t, dir)
+	require.NoError(t, os.WriteFile(filepath.Join(dir, SettingsFile), []byte(settings), 0o600))
+	initProject(t, dir)
+	require.Equal(t, settings, readText(t, dir, SettingsFile))
 }

@@ -45,6 +45,7 @@ type Initialized struct {
 	// Kept lists the other existing files that differ from those of a new project.
 	Kept []string `json:"kept"`
 	// Warnings names the secrets that are missing, that other users can read, or that Ebb's containers may be unable to read.
+	// It also says if an existing deployment has received new settings.
 	Warnings []string `json:"warnings,omitempty"`
 }
 
@@ -52,6 +53,7 @@ type Initialized struct {
 func Init(dir string, opts InitOptions) (Initialized, error) {
 	// An existing project may have a database that stores Avro: that of `ebb up`, or that of its separate services.
 	mayHaveAvro := exists(dir, ".ebb") || isProject(dir) && opts.Layout.Separate
+	lacksSettings := exists(dir, composeFile) && !exists(dir, SettingsFile)
 	files, err := projectFiles(dir, opts)
 	if err != nil {
 		return Initialized{}, err
@@ -88,6 +90,10 @@ func Init(dir string, opts InitOptions) (Initialized, error) {
 	generated, err := generateCredentials(dir, opts.Layout, !mayHaveAvro)
 	result.Written = append(result.Written, generated...)
 	result.Warnings = append(result.Warnings, checkSettings(dir)...)
+	if lacksSettings {
+		result.Warnings = append(result.Warnings, filepath.Join(dir, SettingsFile)+" is new, so a deployment will start a new, "+
+			"empty installation; to continue an existing one, restore its "+SettingsFile+" and "+secretsDir+"/ first")
+	}
 	return result, err
 }
 
