@@ -2,6 +2,7 @@ package main
 
 import (
 	"os"
+	"os/exec"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -43,4 +44,16 @@ func TestInit_AsksForTheCloneThatTheImageNeeds(t *testing.T) {
 	requireFileContains(t, "shop/handlers/go.mod", `=> "../../my ebb"`)
 	stdout, _ = requireExit(t, exitOK, "init", "shop")
 	require.NotContains(t, stdout, "--clone")
+}
+
+func TestInit_ScriptExplainsAMissingClone(t *testing.T) {
+	enterWorkspace(t)
+	requireExit(t, exitOK, "init", "shop", "--clone", "my ebb")
+	require.NoError(t, os.Mkdir("deeper", 0o755))
+	require.NoError(t, os.Rename("shop", "deeper/shop"))
+
+	out, err := exec.CommandContext(t.Context(), "deeper/shop/"+deploy.Script).CombinedOutput()
+	require.Error(t, err)
+	require.Contains(t, string(out), "handlers/go.mod expects a clone of Ebb at ../../my ebb,")
+	require.Contains(t, string(out), `correct the path in the "replace" line`)
 }
