@@ -114,6 +114,31 @@ func TestRunFile_FoundFromSubdirectory(t *testing.T) {
 	require.ErrorContains(t, err, "remove it and restart `ebb up`")
 }
 
+func TestRunFile_NotFoundAboveTheProject(t *testing.T) {
+	enterWorkspace(t)
+	requireExit(t, exitOK, "init", "shop", "--clone", "my ebb")
+	project, err := filepath.Abs("shop")
+	require.NoError(t, err)
+	publish := func(dir, address string) {
+		require.NoError(t, os.Mkdir(filepath.Join(dir, ".ebb"), 0o755))
+		require.NoError(t, runfile.File{HTTP: address}.Write(filepath.Join(dir, ".ebb")))
+	}
+	requireFound := func(address string) {
+		for _, name := range []string{".", "handlers", "secrets/sources"} {
+			here := filepath.Join(project, name)
+			t.Chdir(here)
+			found, err := runfile.Find(filepath.Join(here, ".ebb"))
+			require.NoError(t, err)
+			require.Equal(t, address, found.HTTP, name)
+		}
+	}
+
+	publish(filepath.Dir(project), "http://another-installation")
+	requireFound("")
+	publish(project, "http://own")
+	requireFound("http://own")
+}
+
 func TestRunFile_ChecksOwner(t *testing.T) {
 	t.Parallel()
 	if os.Getuid() != 0 {

@@ -19,7 +19,7 @@ type dataDirFlag struct {
 func (p dataDirFlag) missingAddrError(flag, variable string) error {
 	parents := ""
 	if here, err := os.Getwd(); err == nil && p.Data == filepath.Join(here, ".ebb") {
-		parents = " or any parent directory"
+		parents = " or any parent directory within the project"
 	}
 	return cmderr.Usage(fmt.Errorf("no running instance found in %s%s, and %s is not set; "+
 		"start `ebb up` or the Compose stack, set %s, or use %s", runfile.Path(p.Data), parents, variable, variable, flag))

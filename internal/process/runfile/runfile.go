@@ -97,7 +97,8 @@ func (r File) Hint() string {
 }
 
 // Find reads the run file in the data directory. For the default directory, it also searches parent
-// directories for a file owned by the current user. It returns the zero value if there is none.
+// directories, up to the project's root, for a file owned by the current user. It returns the zero value
+// if there is none.
 func Find(data string) (File, error) {
 	r, err := Read(Path(data))
 	if !errors.Is(err, os.ErrNotExist) {
@@ -110,16 +111,25 @@ func Find(data string) (File, error) {
 	if data != filepath.Join(here, ".ebb") {
 		return File{}, nil
 	}
-	for dir := filepath.Dir(here); ; dir = filepath.Dir(dir) {
+	for dir := here; !isProjectRoot(dir) && dir != filepath.Dir(dir); {
+		dir = filepath.Dir(dir)
 		path := Path(filepath.Join(dir, ".ebb"))
 		// Another user's file, for example in /tmp, must not control where events are sent.
 		if info, err := os.Stat(path); err == nil && Owned(info) {
 			return Read(path)
 		}
-		if dir == filepath.Dir(dir) {
-			return File{}, nil
-		}
 	}
+	return File{}, nil
+}
+
+// isProjectRoot reports whether dir has the directories of a project's sources and destinations. One of
+// them is not enough, because secrets/ or a Go module may have a directory of that name.
+func isProjectRoot(dir string) bool {
+	has := func(name string) bool {
+		info, err := os.Stat(filepath.Join(dir, name))
+		return err == nil && info.IsDir()
+	}
+	return has("sources") && has("consumers")
 }
 
 // Owned reports whether a file belongs to the current user.
