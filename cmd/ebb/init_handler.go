@@ -105,10 +105,12 @@ func readSourcesAfterInit(dir string, withExample bool) (map[string]*sources.Spe
 func printHandlerSteps(w io.Writer, handler *project.Handler, dir string, written []string) {
 	program := filepath.Join(dir, handler.ProgramDir())
 	code := filepath.Join(dir, handler.Dir())
-	printNext(w, "", "run `go mod tidy` in "+program+", and implement Do and Undo in "+filepath.Join(code, "handler.go"))
+	printNext(w, "", "run `go mod tidy` in "+program)
 	if !slices.Contains(written, filepath.Join(dir, handler.MainFile())) {
 		printNext(w, "", "import the package in the program in "+program+", and add `"+handler.Registration()+"`")
 	}
+	printNext(w, "", "implement the interface API of "+filepath.Join(code, "handler.go")+
+		", and set Handler.API in "+filepath.Join(dir, handler.MainFile()))
 	printNext(w, "", "run `go test` in "+code+"; if you have written flows of your own, add the calls of "+handler.Name+" to them")
 	if len(handler.OtherHandlers) > 0 {
 		printNext(w, "", "add "+handler.Name+" to Stubbed in the tests of "+strings.Join(handler.OtherHandlers, ", "))

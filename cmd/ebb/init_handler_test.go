@@ -37,6 +37,7 @@ func TestInitHandler_JoinsTheOneProgram(t *testing.T) {
 	t.Chdir("shop")
 	stdout, _ = requireExit(t, exitOK, "init", ".", "--handler", "payments")
 	require.NotRegexp(t, "kept|import the package", stdout)
+	require.Contains(t, stdout, "implement the interface API of handlers/payments/handler.go, and set Handler.API in handlers/main.go")
 	requireFileContains(t, "handlers/go.mod", `replace github.com/ebbline/ebb => "../../my ebb"`)
 	requireFileContains(t, "handlers/main.go", `consumers.Add(client, "payments", payments.Handler{})`)
 	requireFileContains(t, "handlers/payments/handler.go", "package payments\n")
