@@ -78,11 +78,14 @@ const maxStored = 8192
 // since the records that the client has buffered may predate the event.
 const wakeFor = 250 * time.Millisecond
 
+// minRest is the shortest rest. Each poll after one costs a transaction, only to store the consumer's offsets.
+const minRest = 500 * time.Millisecond
+
 // restFor returns how long a consumer without events waits between polls, so that all of them together
 // poll at most 40 times a second. Twice the result bounds the delay of an event that no peer finds, as
 // when the peers read other partitions. That must stay well below health.StallTimeout.
 func restFor(destinations int) time.Duration {
-	return min(max(time.Duration(destinations)*25*time.Millisecond, 500*time.Millisecond), 5*time.Second)
+	return min(max(time.Duration(destinations)*25*time.Millisecond, minRest), 5*time.Second)
 }
 
 func newPeerGroup(store subscriptions) *peerGroup {
