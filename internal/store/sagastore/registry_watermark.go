@@ -98,8 +98,9 @@ func (v *Version) firstWatermark(registered sources.Set, present *Watermark) *Wa
 func (c *catalog) planTime(e *Event) time.Time {
 	at := e.CreatedAt
 	o := e.Origin
-	// A recovery's record is new, however old its row is. A destination that was added in between must not receive it.
-	if !o.RowTime.IsZero() && o.RowTime.Before(at) {
+	// If a recovery publishes a recent row, the event has the time of its record. A destination that was added in between
+	// must not receive it. An older row's event has the row's time already, unless a release has renewed it.
+	if o.RowTime.Before(at) && at.Sub(o.RowTime) <= MaxSkew {
 		return o.RowTime
 	}
 	if o.Topic == "" || at.IsZero() || e.republished() {
