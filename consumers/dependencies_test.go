@@ -19,7 +19,8 @@ func TestDependencies_OmitWhatOnlyEbbUses(t *testing.T) {
 	require.Contains(t, packages, "github.com/jackc/pgx/v5")
 
 	forbidden := []string{"github.com/aws", "github.com/twmb/franz-go/pkg/kfake"}
-	for _, dir := range []string{"cmd", "docs", "internal/console", "internal/embedded", "internal/ops", "internal/recovery", "internal/services", "test"} {
+	dirs := []string{"cmd", "docs", "internal/console", "internal/embedded", "internal/ops", "internal/recovery", "internal/services", "test"}
+	for _, dir := range dirs {
 		require.DirExists(t, "../"+dir)
 		forbidden = append(forbidden, "github.com/ebbline/ebb/"+dir)
 	}
