@@ -131,6 +131,13 @@ func TestRun_ChecksFiles(t *testing.T) {
 	}
 }
 
+func TestRun_DoesNotQuoteSecretInPlaceOfProject(t *testing.T) {
+	t.Setenv("EBB_CHECK_FILES", "postgres://ebb:hunter2@db/ebb")
+	err := Run(t.Context(), newClient(t, "charge"))
+	require.ErrorContains(t, err, "EBB_CHECK_FILES")
+	require.NotContains(t, err.Error(), "hunter2")
+}
+
 // writeProject writes a file for each Go destination, and returns the project's directory.
 func writeProject(t *testing.T, destinations []string) string {
 	project := t.TempDir()

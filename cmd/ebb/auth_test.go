@@ -22,7 +22,7 @@ func TestAuth_RequiresLoopbackWithoutUsers(t *testing.T) {
 	for _, addr := range []string{"0.0.0.0:0", ":8080", "192.0.2.1:8080", "ebb.example.com:8080"} {
 		status, _, stderr := ebb(t, "up", "--data", t.TempDir(), "--http", addr)
 		require.Equal(t, exitUsage, status)
-		require.Contains(t, stderr, "set --users, or use --allow-anyone to give everyone full access")
+		require.Contains(t, stderr, "set --users or EBB_USERS, or give everyone full access with --allow-anyone")
 	}
 	status, _, stderr := ebb(t, "up", "--data", t.TempDir(), "--users", "/nowhere")
 	require.Equal(t, exitUsage, status)

@@ -36,7 +36,7 @@ func (f kafkaFlags) conn() connFlags { return connFlags{dbFlags: f.dbFlags, Brok
 type connFlags struct {
 	dbFlags
 	Brokers  []string `help:"Kafka broker addresses." env:"EBB_BROKERS" placeholder:"HOST:PORT" group:"Connection" holds:"broker"`
-	Registry []string `help:"Schema registry URLs. Needed only for Avro events." env:"EBB_REGISTRY_URL" placeholder:"URL" group:"Connection" holds:"base-url"`
+	Registry []string `help:"Avro schema registry URLs." env:"EBB_REGISTRY_URL" placeholder:"URL" group:"Connection" holds:"base-url"`
 
 	runFile  runfile.File
 	poolSize int32

@@ -41,6 +41,7 @@ var unchecked = map[string]string{
 	"EBB_CDC_HOST": "read by Kafka Connect", "EBB_CDC_PORT": "read by Kafka Connect", "EBB_CDC_DATABASE": "read by Kafka Connect",
 	"EBB_CDC_PASSWORD": "read by Kafka Connect", "EBB_CDC_SSLMODE": "read by Kafka Connect",
 	"EBB_FAILPOINTS": "only for tests", "EBB_POSTGRESRUN_SUPERVISE": "set by Ebb", "EBB_DB": "not a variable", "AWS_MSK_IAM": "not a variable",
+	"EBB_DB_PASSWORD": "read by Compose", "EBB_SEPARATE_HANDLERS": "never printed", "EBB_CHECK_FILES": "tested in package ebb",
 	"AWS_CONTAINER_AUTHORIZATION_TOKEN_FILE": "treated like AWS_WEB_IDENTITY_TOKEN_FILE",
 	"COMPOSE_PROJECT_NAME":                   "Docker's", "COMP_LINE": "the shell's", "COMP_POINT": "the shell's", "PATH": "the shell's",
 	"SUDO_USER": "the shell's", "TERM": "the shell's", "GOGC": "the runtime's", "GOMEMLIMIT": "the runtime's",

@@ -14,6 +14,7 @@ import (
 	"github.com/ebbline/ebb/internal/destinations"
 	"github.com/ebbline/ebb/internal/destinations/config"
 	"github.com/ebbline/ebb/internal/ops/apply"
+	"github.com/ebbline/ebb/internal/parse/address"
 	"github.com/ebbline/ebb/internal/parse/yamlfile"
 	"github.com/ebbline/ebb/internal/process/migrate"
 	"github.com/ebbline/ebb/internal/process/pgsession"
@@ -29,6 +30,9 @@ const separateVariable = "EBB_SEPARATE_HANDLERS"
 //
 // The files' other rules are left to `ebb check`, which knows which faults an installation tolerates.
 func CheckFiles(ctx context.Context, dir string, handlers *host.Handlers, conn service.Config) error {
+	if err := address.CheckNoCredentials(dir); err != nil { // errors quote the path
+		return fmt.Errorf("%s %w", host.CheckVariable, err)
+	}
 	files, err := yamlfile.ReadDir(filepath.Join(dir, apply.DestinationDir))
 	if err != nil {
 		return fmt.Errorf("%s: %w", host.CheckVariable, err)
