@@ -80,7 +80,7 @@ func TestNotes_AgreeWithTheDocs(t *testing.T) {
 	for component, service := range map[string]string{
 		"consumers": "`ebb run consumer`", "compensator": "`ebb run compensator`", "console": "`ebb run console`",
 		"relay": "`ebb run relay`", "monitor": "`ebb run monitor`",
-		"handler-invoices": "A program with Go handlers", "cli": "A single command", "Jobs": "A single command",
+		"handler-invoices": "A program with only Go handlers", "cli": "A single command", "Jobs": "A single command",
 	} {
 		row := regexp.MustCompile(service + `[^|\n]* \| (\d+) \| (\d+)`).FindStringSubmatch(reference)
 		require.NotNil(t, row, service)
