@@ -70,6 +70,8 @@ func TestChooseLayout_RecognizesProgramByItsDockerfile(t *testing.T) {
 	initProject(t, dir)
 	require.NoError(t, os.Remove(filepath.Join(dir, composeFile)))
 	require.NoError(t, os.RemoveAll(filepath.Join(dir, "deploy")))
+	withoutComments := regexp.MustCompile(`(?m)^#.*$`).ReplaceAllString(readText(t, dir, "Dockerfile"), "")
+	require.NoError(t, os.WriteFile(filepath.Join(dir, "Dockerfile"), []byte(withoutComments), 0o600))
 	layout, err := ChooseLayout(dir, Layout{})
 	require.NoError(t, err)
 	require.Zero(t, layout)

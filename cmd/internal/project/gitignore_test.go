@@ -58,6 +58,20 @@ func TestGitignore_KeepsAnExceptionForAnotherFile(t *testing.T) {
 	require.Contains(t, addToGit(t, dir), ".env.example")
 }
 
+func TestGitignore_OverridesNoExceptionAndKeepsEnvrc(t *testing.T) {
+	t.Parallel()
+	dir := t.TempDir()
+	const existing = ".env\n!.env.example\n!.env.local\n*.local\n"
+	require.NoError(t, os.WriteFile(filepath.Join(dir, gitignoreFile), []byte(existing), 0o600))
+	writeForeign(t, dir, ".env.example", ".envrc", ".env.local", ".env.bak")
+	require.NotEmpty(t, initProject(t, dir).Extended)
+	require.Empty(t, initProject(t, dir).Extended)
+	tracked := addToGit(t, dir)
+	require.Subset(t, tracked, []string{".env.example", ".envrc"})
+	require.NotContains(t, tracked, ".env.local")
+	require.NotContains(t, tracked, ".env.bak")
+}
+
 func TestGitignore_CoversAnExistingSecretsDirectory(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()

@@ -21,6 +21,9 @@ import (
 const (
 	composeFile = "docker-compose.yml"
 
+	// commandPackage is built by the one program's Dockerfile, because the deployment needs the ebb command in the image.
+	commandPackage = "github.com/ebbline/ebb/cmd/ebb"
+
 	// These paths are relative to deploy.Dir.
 	rolesFile  = "postgres/roles.psql"
 	alertsFile = "prometheus/alerts.yml"
@@ -112,7 +115,7 @@ func readLayout(dir string) (present Layout, hasProgram bool) {
 		return bytes.Contains(content, []byte(text))
 	}
 	present.Separate = exists(dir, deploy.ComposeFile) || mentions(composeFile, deploy.ComposeFile)
-	buildsProgram := mentions("Dockerfile", ModuleFile) || mentions(deploy.Script, ModuleFile)
+	buildsProgram := mentions("Dockerfile", commandPackage) || mentions(deploy.Script, ModuleFile)
 	hasProgram = !present.Separate && (buildsProgram || mentions(composeFile, deploy.StackLabel))
 	present.Chart = mentions("Chart.yaml", "\nname: ebb\n") || present.Separate && exists(dir, "values.production.yaml")
 	present.Schemas = exists(dir, jsonschema.Dir)
