@@ -75,6 +75,9 @@ func (c *Client) isReplaced(ctx context.Context, w *writer) (bool, error) {
 	if _, lost := errors.AsType[*UnknownSchemaError](err); lost {
 		return false, nil
 	}
+	if err != nil { // the registry's schema is unusable, whereas that of w was not
+		return true, nil
+	}
 	return current.Text != w.source.Text || !slices.Equal(current.References, w.source.References), nil
 }
 
