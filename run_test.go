@@ -102,12 +102,14 @@ func TestRun_ChecksFiles(t *testing.T) {
 	}{
 		"fitting":          {files: []string{fitting}},
 		"renamed":          {files: []string{"destination: pay\nrenamed_from: charge"}},
-		"separate handler": {files: []string{fitting, "destination: ledger"}, separate: "books, ledger"},
+		"separate handler": {files: []string{fitting, "destination: ledger", "destination: books"}, separate: "books, ledger"},
 
 		"unknown key":     {files: []string{"destination: charge\ninput: { cents: 1, note: x }"}, want: "input.note is not a field"},
 		"missing method":  {files: []string{fitting + "\nfind: true"}, want: "does not implement Find"},
 		"missing handler": {files: []string{fitting, "destination: ledger"}, want: "this program has no handler for ledger"},
 		"missing file":    {want: "no destination file has `destination: charge`"},
+		"merged":          {files: []string{"destination: pay\nrenamed_from: [charge, bill]"}, want: "no handler for pay"},
+		"misspelled name": {files: []string{fitting}, separate: "ledgr", want: "name 1 in EBB_SEPARATE_HANDLERS is not"},
 		"invalid file":    {files: []string{fitting + "\ntimout: 1s"}, want: "timout"},
 		"missing output": {
 			files:    []string{fitting, "destination: ledger\nafter: charge\ninput: { id: \"{{ from.charge.id }}\" }"},

@@ -100,6 +100,8 @@ func Add[In, Out any](c *Client, name string, h Handler[In, Out]) {
 // needs `ebb admin migrate`. It also does so, at any time, unless this module has the installation's
 // minor release or the one before it. Exit the process after an error. An error about a setting
 // names it, but never quotes its value.
+//
+// Run refuses to start if EBB_CHECK_FILES is set, because only a program that calls ebb.Run can check its files.
 func (c *Client) Run(ctx context.Context) error {
 	if os.Getenv(host.CheckVariable) != "" { // a deployment would start unchecked code
 		return errors.New("consumers: " + host.CheckVariable + " is set, but only a program that calls ebb.Run can check its files")

@@ -144,7 +144,7 @@ func (k checker) newHandler() (gocall.Handler, error) {
 	if err != nil {
 		return gocall.Handler{}, err
 	}
-	handler, ok := handlers[k.file.Name]
+	handler, ok := byDestination([]*config.Spec{k.file}, handlers)[k.file.Name]
 	if !ok {
 		return gocall.Handler{}, fmt.Errorf("consumertest: %s has the destination %s, but Register adds only %s",
 			k.File, k.file.Name, strings.Join(namesOf(handlers), ", "))

@@ -96,13 +96,18 @@ func (f Flows) load() (flow.Config, error) {
 	if err != nil {
 		return flow.Config{}, err
 	}
-	handlers, err := f.newHandlers()
+	byName, err := newHandlers(f.Setup)
 	if err != nil {
 		return flow.Config{}, err
 	}
-	if err := checkWiring(checked.Project, handlers); err != nil {
+	var files []*config.Spec
+	for _, d := range checked.Project.Destinations {
+		files = append(files, d.Spec)
+	}
+	if err := checkWiring(files, byName); err != nil {
 		return flow.Config{}, err
 	}
+	handlers := byDestination(files, byName)
 	if err := checkStubbed(checked.Project, handlers, f.Stubbed); err != nil {
 		return flow.Config{}, err
 	}
@@ -116,10 +121,19 @@ func (f Flows) load() (flow.Config, error) {
 			return flow.Config{}, fmt.Errorf("consumertest: no flow in %s lists a call of %s", f.Path, name)
 		}
 	}
-	return flow.Config{Project: checked.Project, Flows: flows, Handlers: &flow.Handlers{New: f.newHandlers, BeforeCall: f.announce}}, nil
+	return flow.Config{Project: checked.Project, Flows: flows, Handlers: f.handlersFor(files)}, nil
 }
 
-func (f Flows) newHandlers() (map[string]gocall.Handler, error) { return newHandlers(f.Setup) }
+func (f Flows) handlersFor(files []*config.Spec) *flow.Handlers {
+	create := func() (map[string]gocall.Handler, error) {
+		byName, err := newHandlers(f.Setup)
+		if err != nil {
+			return nil, err
+		}
+		return byDestination(files, byName), nil
+	}
+	return &flow.Handlers{New: create, BeforeCall: f.announce}
+}
 
 func (f Flows) announce(call flow.HandlerCall) {
 	if f.BeforeCall != nil {

@@ -80,6 +80,14 @@ func TestRunFlows_ComparesWithTheRealHandler(t *testing.T) {
 	require.Equal(t, 6*500, bank.balance, "each flow has its own keys")
 }
 
+func TestRunFlows_CallsAHandlerUnderItsFormerName(t *testing.T) {
+	bank := NewBank()
+	flows := flowsOf(t, shop(t, "renamed_from: charge", flowtest.Files{"flows/a.yaml": placed("visa", "payments")}), nil)
+	flows.Setup = func(client *consumers.Client) { consumers.Add(client, "charge", Payments{bank}) }
+	require.NoError(t, consumertest.RunFlows(t.Context(), flows))
+	require.Equal(t, 500, bank.balance)
+}
+
 func TestRunFlows_ReplacesAPlaceholderInALaterEvent(t *testing.T) {
 	dir := shop(t, "", flowtest.Files{
 		"consumers/receipt.yaml": `{ destination: receipt, on: noted, base_url: "https://mail.example", idempotent: true, undo: none,

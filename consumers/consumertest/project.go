@@ -11,6 +11,7 @@ import (
 
 	"github.com/ebbline/ebb/consumers"
 	"github.com/ebbline/ebb/consumers/host"
+	"github.com/ebbline/ebb/internal/destinations"
 	"github.com/ebbline/ebb/internal/destinations/config"
 	"github.com/ebbline/ebb/internal/destinations/gocall"
 	"github.com/ebbline/ebb/internal/ops/apply"
@@ -71,16 +72,26 @@ func trackInTestCache(path string) {
 }
 
 // checkWiring makes the checks with which a handler's process starts.
-func checkWiring(project flow.Project, handlers map[string]gocall.Handler) error {
-	var files []*config.Spec
-	for _, d := range project.Destinations {
-		files = append(files, d.Spec)
-	}
-	program := &host.Handlers{ByName: handlers}
-	if err := program.RequireFiles(files, nil); err != nil {
+func checkWiring(files []*config.Spec, byName map[string]gocall.Handler) error {
+	handlers := &host.Handlers{ByName: byName}
+	latest := destinations.AfterApplying(nil, files)
+	if err := handlers.RequireFiles(latest); err != nil {
 		return fmt.Errorf("consumertest: %w", err)
 	}
-	return program.CheckFiles(files)
+	return handlers.CheckFiles(latest, files)
+}
+
+// byDestination returns the handlers by the names of the files that they serve. After a rename, those differ from their own.
+func byDestination(files []*config.Spec, byName map[string]gocall.Handler) map[string]gocall.Handler {
+	handlers := &host.Handlers{ByName: byName}
+	latest := destinations.AfterApplying(nil, files)
+	serving := map[string]gocall.Handler{}
+	for _, file := range files {
+		if handler, found := handlers.Find(latest, file.Name); found && file.Handler {
+			serving[file.Name] = handler
+		}
+	}
+	return serving
 }
 
 // checkStubbed requires each Go destination to be either registered or stubbed.

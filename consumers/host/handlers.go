@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"fmt"
 	"maps"
 	"slices"
 	"time"
@@ -31,16 +32,6 @@ func (h *Handlers) Names() []string {
 		return nil
 	}
 	return slices.Sorted(maps.Keys(h.ByName))
-}
-
-// Find returns the handler that has the first of the names.
-func (h *Handlers) Find(names []string) (handler gocall.Handler, found bool) {
-	for _, name := range names {
-		if handler, ok := h.ByName[name]; ok {
-			return handler, true
-		}
-	}
-	return gocall.Handler{}, false
 }
 
 // addHandlers sets up the state that the handlers of this session share.
@@ -91,11 +82,14 @@ func (h *host) checkRegistered(ctx context.Context) error {
 	return h.checkVersions(versions)
 }
 
-// checkVersions fails if a handler has no destination file, or another file reads a field that its output lacks.
+// checkVersions fails if a handler has no registered destination, or another file reads a field that its output lacks.
 func (h *host) checkVersions(versions []*sagastore.Version) (err error) {
 	latest := sagastore.Latest(versions)
 	if !h.Handlers.MayBeUnused {
-		err = h.Handlers.RequireFiles(nil, latest)
+		for _, name := range h.Handlers.unused(latest) {
+			err = errors.Join(err, fmt.Errorf("no Go destination %[1]s is registered; "+
+				"run `ebb apply` with a file that has `destination: %[1]s` and `handler: go`", name))
+		}
 	}
 	files := destinations.ActiveSpecs(versions)
 	for _, file := range files {
@@ -111,7 +105,7 @@ func (h *host) handlerOf(file *config.Spec, latest map[string]*sagastore.Version
 	if !file.Handler {
 		return gocall.Handler{}, false
 	}
-	return h.Handlers.Find(destinations.HandlerNames(latest, file.Name))
+	return h.Handlers.Find(latest, file.Name)
 }
 
 // handlerFor returns the caller for a destination, or nil if this process has no handler for it. It fails if the

@@ -2,6 +2,7 @@ package destinations
 
 import (
 	"fmt"
+	"maps"
 	"slices"
 
 	"github.com/ebbline/ebb/internal/destinations/config"
@@ -158,4 +159,30 @@ func HandlerNames(latest map[string]*sagastore.Version, dest string) []string {
 		}
 	}
 	return names
+}
+
+// AfterApplying returns the latest versions as they would be if all files were applied, and nothing were pruned. It lets a
+// check use [HandlerNames] before a deployment. latest is nil for a new installation.
+func AfterApplying(latest map[string]*sagastore.Version, files []*config.Spec) map[string]*sagastore.Version {
+	changes := changeSet{}
+	for _, file := range files {
+		changes[file.Name] = file
+	}
+	next := map[string]*sagastore.Version{}
+	for name, v := range latest {
+		kept := *v
+		kept.Removed = v.Removed || isRenamed(name, changes)
+		next[name] = &kept
+	}
+	before := ActiveSpecs(slices.Collect(maps.Values(latest)))
+	after := slices.Concat(files, ActiveSpecs(slices.Collect(maps.Values(next))))
+	for _, file := range files {
+		v := &sagastore.Version{Destination: endpoint.Destination(file)}
+		v.FormerNames = formerNames(file, before, after, latest)
+		if previous := latest[file.Name]; previous != nil {
+			v.FormerNames = append(v.FormerNames, previous.FormerNames...)
+		}
+		next[file.Name] = v
+	}
+	return next
 }

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"maps"
 	"os"
 	"path/filepath"
 	"slices"
@@ -13,6 +12,8 @@ import (
 	"github.com/ebbline/ebb/consumers/host"
 	"github.com/ebbline/ebb/internal/destinations"
 	"github.com/ebbline/ebb/internal/destinations/config"
+	"github.com/ebbline/ebb/internal/destinations/endpoint"
+	"github.com/ebbline/ebb/internal/destinations/gocall"
 	"github.com/ebbline/ebb/internal/ops/apply"
 	"github.com/ebbline/ebb/internal/parse/address"
 	"github.com/ebbline/ebb/internal/parse/yamlfile"
@@ -26,7 +27,7 @@ import (
 const separateVariable = "EBB_SEPARATE_HANDLERS"
 
 // CheckFiles returns an error unless a program with the given handlers could serve the Go destinations of the project in
-// dir. If conn has a database, that includes the destinations that are in use without a file.
+// dir. If conn has a database, that includes the destinations that are in use without a file, and the calls of earlier versions.
 //
 // The files' other rules are left to `ebb check`, which knows which faults an installation tolerates.
 func CheckFiles(ctx context.Context, dir string, handlers *host.Handlers, conn service.Config) error {
@@ -43,11 +44,16 @@ func CheckFiles(ctx context.Context, dir string, handlers *host.Handlers, conn s
 	}
 	c := fileCheck{handlers: handlers, specs: specs}
 	c.separate = strings.Fields(strings.ReplaceAll(os.Getenv(separateVariable), ",", " "))
-	err = errors.Join(handlers.CheckFiles(specs), c.requireHandlers(), c.checkWithoutFiles(ctx, conn))
+	result := "the files fit the handlers"
+	err = c.checkInstallation(ctx, conn)
+	if _, isUpgrade := errors.AsType[*migrate.PendingError](err); isUpgrade {
+		result = "the check is incomplete until the database is migrated, so repeat it after `ebb admin migrate`"
+		err = handlers.CheckFiles(destinations.AfterApplying(nil, specs), specs)
+	}
 	if err != nil {
 		return err
 	}
-	conn.Logger.InfoContext(ctx, "the files fit the handlers; nothing is started while "+host.CheckVariable+" is set")
+	conn.Logger.InfoContext(ctx, result+"; nothing is started while "+host.CheckVariable+" is set")
 	return nil
 }
 
@@ -57,29 +63,10 @@ type fileCheck struct {
 	separate []string
 }
 
-// isServed reports whether this program or another has a handler with one of the names.
-func (c fileCheck) isServed(names []string) bool {
-	_, found := c.handlers.Find(names)
-	return found || slices.ContainsFunc(names, func(name string) bool { return slices.Contains(c.separate, name) })
-}
-
-// requireHandlers returns an error for each file of a Go destination that no program serves.
-func (c fileCheck) requireHandlers() error {
-	var errs []error
-	for _, spec := range c.specs {
-		if spec.Handler && !c.isServed(host.NamesOf(spec)) {
-			errs = append(errs, fmt.Errorf("%s: this program has no handler for %s; register one with consumers.Add, "+
-				"or add the name to %s if another program serves it", spec.File, spec.Name, separateVariable))
-		}
-	}
-	return errors.Join(errs...)
-}
-
-// checkWithoutFiles checks the handlers and the registered destinations that have no file. Only the installation knows
-// whether they belong together.
-func (c fileCheck) checkWithoutFiles(ctx context.Context, conn service.Config) error {
+// checkInstallation makes all checks. It returns a [migrate.PendingError] if this release cannot read the database yet.
+func (c fileCheck) checkInstallation(ctx context.Context, conn service.Config) error {
 	if conn.DSN == "" {
-		return c.handlers.RequireFiles(c.specs, nil)
+		return c.checkWiring(destinations.AfterApplying(nil, c.specs))
 	}
 	conn.Brokers = nil // only the database is read
 	s, err := service.Open(ctx, conn, service.MinPoolSize)
@@ -93,13 +80,9 @@ func (c fileCheck) checkWithoutFiles(ctx context.Context, conn service.Config) e
 		return err
 	}
 	if len(missing) > 0 { // the first deployment
-		return c.handlers.RequireFiles(c.specs, nil)
+		return c.checkWiring(destinations.AfterApplying(nil, c.specs))
 	}
-	err = schema.Check(ctx, s.Pool)
-	if _, isUpgrade := errors.AsType[*migrate.PendingError](err); isUpgrade {
-		return nil // this release cannot read the database yet, so the deployment checks again after its migration
-	}
-	if err != nil {
+	if err := schema.Check(ctx, s.Pool); err != nil {
 		return err
 	}
 	return c.checkRegistered(ctx, s.Store)
@@ -111,20 +94,71 @@ func (c fileCheck) checkRegistered(ctx context.Context, store *sagastore.Store) 
 		return err
 	}
 	latest := sagastore.Latest(versions)
-	errs := []error{c.handlers.RequireFiles(c.specs, latest)}
-	for _, name := range slices.Sorted(maps.Keys(latest)) {
-		hasFile := slices.ContainsFunc(c.specs, func(spec *config.Spec) bool { return slices.Contains(host.NamesOf(spec), name) })
-		if hasFile || !destinations.IsHandler(latest[name]) || c.isServed(destinations.HandlerNames(latest, name)) {
-			continue
-		}
-		hasCalls, err := store.Views.HasCallsToMake(ctx, name)
-		if err != nil {
-			return err
-		}
-		if hasCalls || !latest[name].Removed {
+	withoutFile, err := apply.InUseWithoutFile(ctx, store, latest, c.specs)
+	if err != nil {
+		return err
+	}
+	next := destinations.AfterApplying(latest, c.specs)
+	errs := []error{c.checkWiring(next)}
+	for _, v := range withoutFile {
+		if destinations.IsHandler(v) && !c.isServed(next, v.Name) {
 			errs = append(errs, fmt.Errorf("destination %s has no file, but is still in use, so its orders would wait; keep its "+
-				"handler until you have removed it and its last call is made; see docs/guides/apply.md#remove-a-source-or-destination", name))
+				"handler until you have removed it and its last call is made; see docs/guides/apply.md#remove-a-source-or-destination", v.Name))
+		}
+	}
+	for _, v := range versions {
+		if handler, found := c.handlers.Find(next, v.Name); found && !v.Removed {
+			errs = append(errs, checkEarlierInput(ctx, store, handler, v))
 		}
 	}
 	return errors.Join(errs...)
+}
+
+// checkWiring compares the files with the handlers of all programs. next is the result of [destinations.AfterApplying].
+func (c fileCheck) checkWiring(next map[string]*sagastore.Version) error {
+	errs := []error{c.handlers.CheckFiles(next, c.specs), c.handlers.RequireFiles(next)}
+	for _, spec := range c.specs {
+		if spec.Handler && !c.isServed(next, spec.Name) {
+			errs = append(errs, fmt.Errorf("%s: this program has no handler for %s; register one with consumers.Add, "+
+				"or add the name to %s if another program serves it", spec.File, spec.Name, separateVariable))
+		}
+	}
+	usable := host.UsableNames(next)
+	for i, name := range c.separate {
+		if !slices.Contains(usable, name) { // an error never quotes a setting
+			errs = append(errs, fmt.Errorf("name %d in %s is not that of a Go destination; correct or remove it", i+1, separateVariable))
+		}
+	}
+	return errors.Join(errs...)
+}
+
+// isServed reports whether this program or another has a handler for a destination.
+func (c fileCheck) isServed(next map[string]*sagastore.Version, destination string) bool {
+	served := slices.Concat(c.handlers.Names(), c.separate)
+	return slices.ContainsFunc(destinations.HandlerNames(next, destination), func(name string) bool { return slices.Contains(served, name) })
+}
+
+// checkEarlierInput returns an error if the handler requires a field that the calls of a registered version lack, and may still
+// receive one of those calls.
+func checkEarlierInput(ctx context.Context, store *sagastore.Store, handler gocall.Handler, v *sagastore.Version) error {
+	spec, err := endpoint.ParseVersion(v)
+	if err != nil { // no handler receives the calls of such a version, so no change of code can help
+		return nil
+	}
+	if !spec.Handler {
+		return nil
+	}
+	missing := handler.MissingInput(spec)
+	if len(missing) == 0 {
+		return nil
+	}
+	mayReuse, err := store.Views.MayReuseInput(ctx, v)
+	if err != nil {
+		return err
+	}
+	if !mayReuse {
+		return nil
+	}
+	return fmt.Errorf("the handler of %s requires %s, which the calls of version %d may lack, so undoing or repeating them would park; "+
+		"make the Go field optional with omitempty", v.Name, strings.Join(missing, " and "), v.Version)
 }

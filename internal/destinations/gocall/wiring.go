@@ -35,6 +35,14 @@ func (h Handler) CheckInput(file *config.Spec) error {
 	return yamlfile.AsError(w.problems)
 }
 
+// MissingInput returns the paths of the required fields that the input of a file may lack. It cannot know those of an input that
+// is copied from the event.
+func (h Handler) MissingInput(file *config.Spec) []string {
+	w := &wiring{handler: h, file: file}
+	w.checkInput()
+	return w.missing
+}
+
 // CheckReaders checks that the handler's output has every field that the destinations in set read from it.
 // file is the handler's own. The error is a *yamlfile.Problems.
 func (h Handler) CheckReaders(file *config.Spec, set []*config.Spec) error {
@@ -58,6 +66,7 @@ type wiring struct {
 	handler  Handler
 	file     *config.Spec
 	problems []yamlfile.Problem
+	missing  []string // see [Handler.MissingInput]
 }
 
 func (w *wiring) add(pos yamlfile.Pos, message, suggestion string) {
@@ -186,13 +195,18 @@ func (w *wiring) checkStruct(at slot, keys []config.Field, t reflect.Type) {
 			w.add(key.Pos, fmt.Sprintf("%s sets the field %q a second time, because Go ignores case", path, f.name), "remove one key")
 		}
 		if e := key.Value.Text.Whole(); e != nil && e.IsOptional() && !f.optional {
+			w.missing = append(w.missing, path)
 			w.add(key.Pos, fmt.Sprintf("%s may be absent, but %s requires it", path, typeName(t)), "add .orValue(default), or "+makeOptional)
 		}
 		supplied = append(supplied, f.name)
 		w.checkValue(slot{*f, path, key.Pos}, key.Value)
 	}
 	for _, f := range declared {
-		if !f.optional && !slices.Contains(supplied, f.name) && !slices.Contains(misspelled, f.name) {
+		if f.optional || slices.Contains(supplied, f.name) {
+			continue
+		}
+		w.missing = append(w.missing, at.path+"."+f.name)
+		if !slices.Contains(misspelled, f.name) {
 			w.add(at.pos, fmt.Sprintf("%s.%s is missing, but %s requires it", at.path, f.name, typeName(t)), "add it, or "+makeOptional)
 		}
 	}

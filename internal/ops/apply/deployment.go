@@ -110,44 +110,54 @@ func (d Deployment) CheckDestinations(ctx context.Context, files []*config.Spec)
 		return err
 	}
 	latest := sagastore.Latest(history.Versions)
-	withoutFile := maps.Clone(latest)
+	withoutFile, err := InUseWithoutFile(ctx, d.Store, latest, files)
+	if err != nil {
+		return err
+	}
+	next := destinations.AfterApplying(latest, files)
 	var errs []error
 	for _, file := range files {
-		delete(withoutFile, file.Name)
-		errs = append(errs, history.CheckFile(file))
-		errs = append(errs, d.checkDestination(file, slices.Concat(destinations.HandlerNames(latest, file.Name), file.RenamedFrom)))
+		errs = append(errs, history.CheckFile(file), d.checkDestination(file, destinations.HandlerNames(next, file.Name)))
 	}
-	for _, name := range slices.Sorted(maps.Keys(withoutFile)) {
-		handlerNames := destinations.HandlerNames(latest, name)
-		staysActive := !latest[name].Removed
-		for _, file := range files {
-			if slices.Contains(file.RenamedFrom, name) {
-				handlerNames = append(handlerNames, file.Name)
-				staysActive = false
-			}
-		}
-		errs = append(errs, d.checkWithoutFile(ctx, latest[name], handlerNames, staysActive))
+	for _, v := range withoutFile {
+		errs = append(errs, d.checkWithoutFile(v, next))
 	}
 	return errors.Join(errs...)
 }
 
-// checkWithoutFile checks a registered destination, unless it has no calls left to make.
-func (d Deployment) checkWithoutFile(ctx context.Context, v *sagastore.Version, handlerNames []string, staysActive bool) error {
-	if !staysActive {
-		hasCalls, err := d.Store.Views.HasCallsToMake(ctx, v.Name)
-		if err != nil {
-			return err
+// InUseWithoutFile returns those of the latest versions that have no file, but must still be served once the files are applied.
+// Such a destination either stays active, or has calls left to make.
+func InUseWithoutFile(
+	ctx context.Context, store *sagastore.Store, latest map[string]*sagastore.Version, files []*config.Spec,
+) ([]*sagastore.Version, error) {
+	next := destinations.AfterApplying(latest, files)
+	var inUse []*sagastore.Version
+	for _, name := range slices.Sorted(maps.Keys(latest)) {
+		if slices.ContainsFunc(files, func(file *config.Spec) bool { return file.Name == name }) {
+			continue
 		}
-		if !hasCalls {
-			return nil
+		if next[name].Removed {
+			hasCalls, err := store.Views.HasCallsToMake(ctx, name)
+			if err != nil {
+				return nil, err
+			}
+			if !hasCalls {
+				continue
+			}
 		}
+		inUse = append(inUse, latest[name])
 	}
+	return inUse, nil
+}
+
+// checkWithoutFile checks a registered destination. next is the result of [destinations.AfterApplying].
+func (d Deployment) checkWithoutFile(v *sagastore.Version, next map[string]*sagastore.Version) error {
 	spec, err := endpoint.ParseVersion(v)
 	if err != nil {
 		return fmt.Errorf("destination %s is still in use, but this release of Ebb cannot read it: %w", v.Name, err)
 	}
-	if err := d.checkDestination(spec, handlerNames); err != nil {
-		return fmt.Errorf("%w\n  %s", err, adviceWithoutFile(spec, v.Removed, staysActive))
+	if err := d.checkDestination(spec, destinations.HandlerNames(next, v.Name)); err != nil {
+		return fmt.Errorf("%w\n  %s", err, adviceWithoutFile(spec, v.Removed, !next[v.Name].Removed))
 	}
 	return nil
 }
