@@ -24,7 +24,10 @@ func (c *Checker) checkOffsets(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	committed := c.fetchOffsets(ctx, groups) // read first, because stored offsets advance first
+	committed, err := c.fetchOffsets(ctx, groups) // read first, because stored offsets advance first
+	if err != nil {
+		return err
+	}
 	known, err := sagastore.AllOffsets(ctx, c.conn)
 	if err != nil {
 		return err
@@ -59,25 +62,38 @@ func (c *Checker) checkOffsets(ctx context.Context) error {
 // coordinatorWait is how long a broker that has just started may take to create or load its topic of offsets.
 const coordinatorWait = time.Minute
 
-// fetchOffsets returns the committed offsets of the groups. It waits for their coordinators.
-func (c *Checker) fetchOffsets(ctx context.Context, groups []string) kadm.FetchOffsetsResponses {
+// fetchOffsets returns the committed offsets of the groups. It waits for their coordinators until coordinatorWait has
+// passed or ctx is done, and then returns the broker's last error.
+func (c *Checker) fetchOffsets(ctx context.Context, groups []string) (kadm.FetchOffsetsResponses, error) {
+	ctx, cancel := context.WithTimeout(ctx, coordinatorWait)
+	defer cancel()
 	admin := kadm.NewClient(c.kafka.client)
-	deadline := time.Now().Add(coordinatorWait)
+	committed := admin.FetchManyOffsets(ctx, groups...)
+	if err := coordinatorError(committed); err != nil {
+		c.cfg.Logger.InfoContext(ctx, "waiting for Kafka's group coordinator", "error", err)
+	}
 	for {
-		committed := admin.FetchManyOffsets(ctx, groups...)
-		if !lacksCoordinator(committed) || time.Now().After(deadline) || !sleep.For(ctx, 500*time.Millisecond) {
-			return committed
+		err := coordinatorError(committed)
+		if err == nil {
+			return committed, nil
+		}
+		if sleep.For(ctx, 500*time.Millisecond) {
+			committed = admin.FetchManyOffsets(ctx, groups...)
+		}
+		if ctx.Err() != nil {
+			return nil, err
 		}
 	}
 }
 
-func lacksCoordinator(committed kadm.FetchOffsetsResponses) bool {
-	for _, response := range committed {
+// coordinatorError returns the error of a group whose coordinator is not ready, or nil.
+func coordinatorError(committed kadm.FetchOffsetsResponses) error {
+	for group, response := range committed {
 		if errors.Is(response.Err, kerr.CoordinatorNotAvailable) || errors.Is(response.Err, kerr.CoordinatorLoadInProgress) {
-			return true
+			return fmt.Errorf("read offsets of %s: %w", group, response.Err)
 		}
 	}
-	return false
+	return nil
 }
 
 // groups returns the consumer groups whose offsets belong in the database. It also derives them
