@@ -77,11 +77,8 @@ func (m Mapping) Event(ctx context.Context, r *kgo.Record) (*sagastore.Event, er
 	e := &sagastore.Event{
 		ID: meta.ID, PublishedID: meta.PublishedID, Type: meta.Type, Aggregate: sagastore.Key{Type: m.source.Aggregate, ID: meta.Key},
 		Version: meta.Version, Unversioned: meta.Unversioned, TraceParent: meta.TraceParent, CreatedAt: meta.Time, OccurredAt: meta.OccurredAt,
-		Origin: sagastore.Origin{Position: PositionOf(r), Timestamp: r.Timestamp}, Row: p.row(meta),
+		Origin: p.origin(), Row: p.row(meta),
 	}
-	e.Origin.RowTime = p.rowTime()
-	e.Origin.InDoubt = p.headers[schemas.HeaderInDoubt] != ""
-	e.Origin.HoldReason = p.headers[schemas.HeaderHoldReason]
 	// A record also has no value if the publication omitted the column. Unlike a saga, a dead letter can be
 	// replaced with the row.
 	if r.Value == nil && m.source.HasStream() {
@@ -100,6 +97,17 @@ func (m Mapping) Event(ctx context.Context, r *kgo.Record) (*sagastore.Event, er
 		return nil, err
 	}
 	return e, nil
+}
+
+// origin returns the record's position, and what a recovery has noted in its headers.
+func (p *parser) origin() sagastore.Origin {
+	return sagastore.Origin{
+		Position:   PositionOf(p.record),
+		Timestamp:  p.record.Timestamp,
+		RowTime:    p.rowTime(),
+		InDoubt:    p.headers[schemas.HeaderInDoubt] != "",
+		HoldReason: p.headers[schemas.HeaderHoldReason],
+	}
 }
 
 // checkSelected rejects a selected payload that cannot be decoded. Once it is stored, correcting the
@@ -130,8 +138,7 @@ func (m Mapping) Label(ctx context.Context, r *kgo.Record) (*sagastore.Label, er
 		return nil, nil
 	}
 	p := m.parser(r)
-	label := &sagastore.Label{Origin: sagastore.Origin{Position: PositionOf(r), Timestamp: r.Timestamp}}
-	label.Origin.HoldReason = p.headers[schemas.HeaderHoldReason]
+	label := &sagastore.Label{Origin: p.origin()}
 	var err error
 	label.Aggregate, err = p.optional(ctx, p.fields.Aggregate)
 	if err != nil {

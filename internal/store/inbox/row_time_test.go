@@ -7,6 +7,7 @@ import (
 	"github.com/stretchr/testify/require"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/ebbline/ebb/internal/sources"
 	"github.com/ebbline/ebb/internal/store/inbox"
 	"github.com/ebbline/ebb/schemas"
 )
@@ -30,4 +31,21 @@ func TestRead_UsesRowTimeOfRepublishedRecord(t *testing.T) {
 		require.Empty(t, reason)
 		require.Equal(t, c.want, m.Time, c.rowTime)
 	}
+}
+
+func TestLabel_HasTheOriginOfTheEvent(t *testing.T) {
+	t.Parallel()
+	written := time.Date(2026, 1, 10, 0, 0, 0, 0, time.UTC)
+	record := &kgo.Record{Key: []byte("k"), Value: []byte("{}"), Timestamp: written.Add(time.Minute), Headers: []kgo.RecordHeader{
+		{Key: schemas.HeaderID, Value: []byte("1")},
+		{Key: schemas.HeaderEventType, Value: []byte("t")},
+		{Key: schemas.HeaderRowTime, Value: []byte(written.Format(time.RFC3339))},
+	}}
+	mapping := inbox.NewMapping("", sources.Set{}.Get("order").Spec, nil)
+	event, err := mapping.Event(t.Context(), record)
+	require.NoError(t, err)
+	label, err := mapping.Label(t.Context(), record)
+	require.NoError(t, err)
+	require.Equal(t, written, label.Origin.RowTime)
+	require.Equal(t, event.Origin, label.Origin)
 }

@@ -232,6 +232,7 @@ func (dl *DeadLetters) readUndecided(ctx context.Context, condition string, arg 
 func (e *Event) renewIfExpired(horizon, now time.Time) {
 	if e.predates(horizon) {
 		e.CreatedAt = now
+		e.renewed = true
 	}
 }
 

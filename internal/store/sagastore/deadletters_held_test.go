@@ -337,3 +337,26 @@ func TestLostPeriod_StartsItsEventsInDoubt(t *testing.T) {
 	h.startCompensation(1)
 	require.ElementsMatch(t, []string{"canceled undo", "marked do", "old do"}, h.inDoubt())
 }
+
+func TestIngest_PlansARepublishedRowByItsTime(t *testing.T) {
+	t.Parallel()
+	for name, c := range map[string]struct {
+		sinceDestination time.Duration
+		calls            int
+	}{
+		"written before its destination": {-10 * time.Minute, 0},
+		"dated at its destination":       {0, 1},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			h := startHotel(t)
+			pay, err := h.Registry.VersionOf(t.Context(), "pay", 1)
+			require.NoError(t, err)
+			e := h.publish(hotelEvent{id: 1, eventType: "Placed", booking: "bk"})
+			e.Origin.RowTime = pay.AppliedAt.Add(c.sinceDestination)
+			e.CreatedAt = pay.AppliedAt.Add(time.Second)
+			h.consume("pay")
+			require.Len(t, h.claim("pay"), c.calls)
+		})
+	}
+}

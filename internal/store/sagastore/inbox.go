@@ -76,6 +76,8 @@ type Event struct {
 	reusedID saga.ID
 	// retried is set for the event of a dead letter.
 	retried bool
+	// renewed is set if CreatedAt is when an operator released the event from its hold; see renewIfExpired.
+	renewed bool
 	// lost is the period in which the event may have been sent without a record, if any.
 	lost saga.LostPeriod
 	// heldAt is the record of a released event, whose Origin may now be that of another.

@@ -88,9 +88,9 @@ func findMissed(ctx context.Context, db pgsession.Database, versions []*Version,
 	return inReplayOrder(all, latest), nil
 }
 
-// boundaryMargin widens an interruption, because files take effect at a position in the topic, and an
-// event may have been written some time before it reached that.
-const boundaryMargin = 5 * time.Minute
+// BoundaryMargin is how far an event's time may be from a change of the files, and still be on the wrong side of it. Files take
+// effect at a position in the topic, and an event may have been written some time before it reached that.
+const BoundaryMargin = 5 * time.Minute
 
 // interruption is a period in which a destination did not subscribe to an event type that it had before and after,
 // or in which the first file with that type was refused or held back.
@@ -118,7 +118,7 @@ func UnroutedPeriodOf(first *Version, versions []*Version) (period UnroutedPerio
 	if !endsUnroutedPeriod(first, versions) {
 		return UnroutedPeriod{}, false
 	}
-	period = UnroutedPeriod{From: *first.RefusedSince, Until: first.AppliedAt.Add(boundaryMargin)}
+	period = UnroutedPeriod{From: *first.RefusedSince, Until: first.AppliedAt.Add(BoundaryMargin)}
 	for _, v := range versions {
 		if v.Aggregate == first.Aggregate && endsUnroutedPeriod(v, versions) {
 			period.EventTypes = append(period.EventTypes, v.EventTypes...)
@@ -163,13 +163,13 @@ func interruptions(latest *Version, versions []*Version, acceptedAt time.Time) (
 				if v.RefusedSince != nil && v.AppliedAt.After(acceptedAt) {
 					// The start has no margin, because earlier events were never meant for the destination.
 					found = append(found, interruption{
-						eventType: eventType, from: *v.RefusedSince, to: v.AppliedAt.Add(boundaryMargin),
+						eventType: eventType, from: *v.RefusedSince, to: v.AppliedAt.Add(BoundaryMargin),
 						unrouted: endsUnroutedPeriod(v, versions),
 					})
 				}
 			case v.AppliedAt.After(acceptedAt):
-				from := slices.MaxFunc([]time.Time{startedAt, stoppedAt.Add(-boundaryMargin)}, time.Time.Compare)
-				period := interruption{eventType: eventType, from: from, to: v.AppliedAt.Add(boundaryMargin)}
+				from := slices.MaxFunc([]time.Time{startedAt, stoppedAt.Add(-BoundaryMargin)}, time.Time.Compare)
+				period := interruption{eventType: eventType, from: from, to: v.AppliedAt.Add(BoundaryMargin)}
 				if stoppedAt.After(acceptedAt) {
 					period.storedAfter = acceptedAt
 				}
@@ -291,7 +291,7 @@ func readMissed(
 	rows, _ := db.Query(ctx, missedSQL, pgx.NamedArgs{
 		"source": destination.Aggregate, "names": append([]string{destination.Name}, destination.FormerNames...),
 		"types": types, "froms": froms, "tos": tos, "storedAfters": storedAfters, "unrouted": unrouted,
-		"isPivotEvent": destination.Rules.PivotEvent, "aggregate": aggregateID, "margin": boundaryMargin, "limit": scope.limit,
+		"isPivotEvent": destination.Rules.PivotEvent, "aggregate": aggregateID, "margin": BoundaryMargin, "limit": scope.limit,
 	})
 	found, err := pgx.CollectRows(rows, pgx.RowToStructByPos[Missed])
 	if err != nil {

@@ -16,7 +16,7 @@ func TestInterruptions(t *testing.T) {
 	t.Parallel()
 	hour := func(n int) time.Time { return time.Date(2026, 1, 1, n, 0, 0, 0, time.UTC) }
 	between := func(eventType string, from, to int) interruption {
-		return interruption{eventType: eventType, from: hour(from).Add(-boundaryMargin), to: hour(to).Add(boundaryMargin)}
+		return interruption{eventType: eventType, from: hour(from).Add(-BoundaryMargin), to: hour(to).Add(BoundaryMargin)}
 	}
 	for name, test := range map[string]struct {
 		history []string // the event types of one version per hour, or "removed"

@@ -95,12 +95,14 @@ func (v *Version) firstWatermark(registered sources.Set, present *Watermark) *Wa
 // planTime returns the event's time, adjusted to fall on the same side of each registration as its
 // record's offset. Using one time for all destinations keeps a rename atomic. The caller must hold
 // c.mu.
+//
+// The offset of a record from a recovery says nothing about its row, so the row's time counts instead. The
+// recovery has held the rows whose time is in doubt.
 func (c *catalog) planTime(e *Event) time.Time {
 	at := e.CreatedAt
 	o := e.Origin
-	// If a recovery publishes a recent row, the event has the time of its record. A destination that was added in between
-	// must not receive it. An older row's event has the row's time already, unless a release has renewed it.
-	if o.RowTime.Before(at) && at.Sub(o.RowTime) <= MaxSkew {
+	hasPastRowTime := !o.RowTime.IsZero() && !o.RowTime.After(at)
+	if hasPastRowTime && !e.renewed {
 		return o.RowTime
 	}
 	if o.Topic == "" || at.IsZero() || e.republished() {
