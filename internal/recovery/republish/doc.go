@@ -50,7 +50,8 @@
 // marks a row that may have been delivered in a period that both the store and the topic have lost.
 //
 // An event leaves no trace if its type was listed under ignore, or its source had no destination yet. A row is
-// therefore also held if its record may be gone, and the files have since begun to handle it.
+// therefore also held if its record may be gone, and the files have since begun to handle it. More generally, a row
+// is held if its time does not tell on which side of a change to its type's destinations it was committed.
 //
 // # Memory
 //

@@ -47,7 +47,7 @@ type Plan struct {
 	// firstAdded is when the source was first registered. It precedes outbox.Start only if the source was
 	// removed and added again.
 	firstAdded time.Time
-	lateTypes  lateTypes
+	boundaries boundaries
 	// unordered holds the aggregates whose rows may belong before a row that only the slot has.
 	unordered map[string]bool
 	// missedSince is the time after which all missed rows were committed, or zero if that is unknown.
@@ -175,13 +175,14 @@ func (p *Plan) findHoldReason(rows []row) (reason string) {
 			}
 			continue
 		}
-		switch earliest, latest := r.timeBounds(o); {
+		earliest, latest := r.timeBounds(o)
+		switch boundaryReason := p.boundaries.findHoldReason(r.Type, earliest, latest); {
 		case o.Start.IsZero() && !r.Prior, r.mayPredate(o):
 			reason = "may predate the source"
 		case p.mayHaveExpired(r.Prior, earliest), p.mayBeBackfilledAndExpired(r):
 			reason = "may have been delivered before the retention horizon"
-		case !r.Prior && p.lateTypes.mayPrecede(r.Type, earliest, latest):
-			reason = "may have been ignored before the files handled it"
+		case !r.Prior && boundaryReason != "":
+			reason = boundaryReason
 		case (p.unordered[r.AggregateID] || several && !r.follows(prev, o)) && reason == "":
 			reason = reasonUnordered
 		case processed != nil && p.mayBeOvertaken(r, *processed) && reason == "":
@@ -211,18 +212,20 @@ func (p *Plan) mayBeOvertaken(r, stored row) bool {
 }
 
 // rowTimes returns the time with which each of an aggregate's rows is sent. A time may be zero.
-func rowTimes(o cdc.Outbox, rows []row) []time.Time {
+func (p *Plan) rowTimes(rows []row) []time.Time {
 	times := make([]time.Time, len(rows))
 	var previous time.Time
 	for i, r := range rows {
-		earliest, at := r.timeBounds(o)
+		earliest, at := r.timeBounds(p.outbox)
 		switch {
 		case r.stored && earliest.After(r.storedAt): // written after the stored event, so it may reuse the ID
 			at = earliest
 		case r.stored: // retention may delete the event before a consumer reads this copy
 			at = r.storedAt
 		case r.Prior: // a backfilled row counts as written now
-			at = time.Now()
+			at = p.boundaries.advance(r.Type, time.Now())
+		default: // a row that this advances is held
+			at = p.boundaries.advance(r.Type, at)
 		}
 		// A stored event has the time of its publication, which may be after its successor was written.
 		// Consumers would take the earlier time as a contradiction of the rows' order.

@@ -148,7 +148,8 @@ func TestConfig_ValidateBackfill(t *testing.T) {
 func TestRowTimes(t *testing.T) {
 	t.Parallel()
 	day := func(n int) time.Time { return time.Date(2026, 1, n, 0, 0, 0, 0, time.UTC) }
-	times := rowTimes(outbox(day(1), "int8", "timestamptz"), rowsOf([]testRow{
+	p := newPlan(outbox(day(1), "int8", "timestamptz"), time.Time{})
+	times := p.rowTimes(rowsOf([]testRow{
 		{id: "1", at: day(2), stored: true, storedAt: day(4)},
 		{id: "2", at: day(3)}, // written before its predecessor was published
 		{id: "3", at: day(9), stored: true, storedAt: day(2)}, // may reuse the ID

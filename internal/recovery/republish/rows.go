@@ -125,8 +125,7 @@ func (s *sourceStream) plan(ctx context.Context, c *comparison, horizon time.Tim
 	if err != nil {
 		return err
 	}
-	s.Report.lateTypes, err = s.findLateTypes(ctx)
-	if err != nil {
+	if err := s.loadBoundaries(ctx); err != nil {
 		return err
 	}
 	p := &planner{Plan: &s.Report.Plan, since: s.since(), usedTypes: used, ebb: s.cfg.Pool}
@@ -255,7 +254,7 @@ func (p *planner) settle(ctx context.Context) error {
 		p.Backfill.count(rows)
 		rows = slices.DeleteFunc(rows, row.isLeftOut)
 	}
-	for i, at := range rowTimes(p.outbox, rows) {
+	for i, at := range p.rowTimes(rows) {
 		r := rows[i]
 		p.count(r)
 		if r.published {
