@@ -82,7 +82,7 @@ func TestRelay_NeverAdvisesRecoverForAnotherDatabase(t *testing.T) {
 
 	s.exits(0, "admin", "migrate", "--dsn", dsn, "--slot", slot)
 	out := s.exits(harness.ExitRejected, "run", "relay", "--dsn", dsn, "--slot", slot, "--ops", "127.0.0.1:0")
-	require.Contains(t, out, "check --dsn")
+	require.Contains(t, out, "check EBB_DSN")
 	require.NotContains(t, out, "ebb recover")
 	require.Contains(t, s.exits(harness.ExitRejected, "recover", "--dsn", dsn, "--slot", slot), "Nothing was changed")
 	s.await(s.create(), "CONFIRMED")

@@ -61,17 +61,17 @@ func (e *RejectedError) Fix() string {
 	case Recovered:
 		return "it restarts with the new state"
 	case OtherDatabase:
-		return "check --dsn and --brokers: another environment, such as staging, needs its own Kafka cluster or its own EBB_NAMESPACE; " +
+		return "check EBB_DSN and EBB_BROKERS: another environment, such as staging, needs its own Kafka cluster or its own EBB_NAMESPACE; " +
 			"if that installation's database is lost, restore its backup"
 	case OtherOwner:
-		return "check --brokers and --namespace, and run " + suggest.Recover("").DryRun().Code() + " to see whether you need a takeover"
+		return "check EBB_BROKERS and EBB_NAMESPACE, and run " + suggest.Recover("").DryRun().Code() + " to see whether you need a takeover"
 	case OtherNamespace:
-		return "check --dsn and --namespace (EBB_NAMESPACE); a database and its copies cannot move to another namespace"
+		return "check EBB_DSN and EBB_NAMESPACE; a database and its copies cannot move to another namespace"
 	case OtherAddress:
 		return "if it is a copy, stop its services; otherwise they resume once a consumer, the compensator, the console or " +
 			"`ebb recover` has checked it from a known address, and " + suggest.Recover("").DryRun().Code() + " explains how to move to a new one"
 	case InUse:
-		return "check --dsn, or stop those services if this database replaces theirs"
+		return "check EBB_DSN, or stop those services if this database replaces theirs"
 	}
 	return "services cannot use this database until `ebb recover` has finished"
 }
