@@ -13,6 +13,7 @@ import (
 
 	"github.com/ebbline/ebb/internal/embedded/simulator"
 	"github.com/ebbline/ebb/internal/kafka/topics"
+	"github.com/ebbline/ebb/internal/process/names"
 	"github.com/ebbline/ebb/test/harness"
 	"github.com/ebbline/ebb/test/testkit"
 	"github.com/ebbline/ebb/test/testkit/stream"
@@ -119,7 +120,7 @@ func TestRetryDeadLetters_ProcessesDeadLettersOnce(t *testing.T) {
 	s := startFees(t, "aggregate: fee")
 	const topic = "outbox.event.fee"
 	client, _ := s.ebb.Kafka()
-	require.NoError(t, topics.EnsureDefault(t.Context(), client, topic))
+	require.NoError(t, topics.EnsureDefault(t.Context(), client, names.Default, topic))
 	const source = "aggregate: fee\nunique_by: {FeeDue: id}\ntopic: " + topic
 	save(t, s.sourceDir, "fee", source)
 	s.awaitRows(1, "ebb.destinations WHERE name = 'fees'")

@@ -116,7 +116,7 @@ func (e *engine) publish(table string, record *kgo.Record, tx *transaction, prom
 // topic are buffered in the meantime.
 func (e *engine) createTopic(name string) {
 	for {
-		err := topics.EnsureDefault(e.ctx, e.events.Client, name)
+		err := topics.EnsureDefault(e.ctx, e.events.Client, e.relay.cfg.Namespace, name)
 		if err == nil || e.ctx.Err() != nil {
 			return
 		}

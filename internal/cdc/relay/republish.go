@@ -240,7 +240,7 @@ func (r *Republisher) send(ctx context.Context, outbox *pglogrepl.RelationMessag
 // publish sends a record and counts it in sent.
 func (r *Republisher) publish(ctx context.Context, table string, record *kgo.Record, sent *int) error {
 	if !r.topics[record.Topic] {
-		if err := topics.EnsureDefault(ctx, r.client.Client, record.Topic); err != nil {
+		if err := topics.EnsureDefault(ctx, r.client.Client, r.cfg.Namespace, record.Topic); err != nil {
 			return err
 		}
 		r.topics[record.Topic] = true

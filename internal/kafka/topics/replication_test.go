@@ -16,6 +16,7 @@ import (
 
 	"github.com/ebbline/ebb/internal/kafka/topics"
 	"github.com/ebbline/ebb/internal/process"
+	"github.com/ebbline/ebb/internal/process/names"
 	"github.com/ebbline/ebb/test/testkit"
 )
 
@@ -142,7 +143,7 @@ func TestCreation_SurvivesTheLossOfOneBroker(t *testing.T) {
 			require.True(t, results[0].Created)
 			require.Empty(t, results[0].Differences())
 			require.NoError(t, topics.CreateCompacted(t.Context(), client, "compacted"))
-			require.NoError(t, topics.EnsureDefault(t.Context(), client, "default"))
+			require.NoError(t, topics.EnsureDefault(t.Context(), client, names.Default, "default"))
 			for _, topic := range []string{"events", "compacted", "default"} {
 				require.Equal(t, tc.want, replicationOf(t, fake, client, topic), topic)
 			}

@@ -13,7 +13,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/ebbline/ebb/internal/process"
+	"github.com/ebbline/ebb/internal/process/names"
 	"github.com/ebbline/ebb/internal/process/sleep"
+	"github.com/ebbline/ebb/schemas"
 )
 
 // Spec describes a required topic.
@@ -76,14 +78,15 @@ func Ensure(ctx context.Context, kafka process.Kafka, specs []Spec) ([]Result, e
 	return compare(ctx, admin, specs, existing, created)
 }
 
-// EnsureDefault creates missing topics with the cluster's defaults for partitions and retention, and
-// waits until they can be used.
-func EnsureDefault(ctx context.Context, client *kgo.Client, names ...string) error {
-	specs := make([]Spec, len(names))
-	for i, name := range names {
-		specs[i] = Spec{Name: name, Partitions: -1}
+// EnsureDefault creates a missing topic with the cluster's defaults, and waits until it can be used. Ebb's own topics get
+// the retention of [EventSpec], because a recovery depends on it.
+func EnsureDefault(ctx context.Context, client *kgo.Client, ns names.Namespace, name string) error {
+	const clusterDefault = -1
+	spec := Spec{Name: name, Partitions: clusterDefault}
+	if slices.Contains(schemas.OwnTopics(ns), name) {
+		spec = EventSpec(ns, name, clusterDefault, 0)
 	}
-	_, _, err := createMissing(ctx, kadm.NewClient(client), specs)
+	_, _, err := createMissing(ctx, kadm.NewClient(client), []Spec{spec})
 	return err
 }
 
@@ -141,11 +144,11 @@ func listTopics(ctx context.Context, admin *kadm.Client, specs []Spec) (kadm.Top
 	if len(specs) == 0 {
 		return nil, nil
 	}
-	names := make([]string, len(specs))
+	wanted := make([]string, len(specs))
 	for i, s := range specs {
-		names[i] = s.Name
+		wanted[i] = s.Name
 	}
-	details, err := admin.ListTopics(ctx, names...)
+	details, err := admin.ListTopics(ctx, wanted...)
 	if err != nil {
 		return nil, fmt.Errorf("topics: list: %w; check the broker addresses and that Kafka is running", err)
 	}

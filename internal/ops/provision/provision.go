@@ -11,7 +11,6 @@ import (
 	"github.com/ebbline/ebb/debezium/connector"
 	"github.com/ebbline/ebb/internal/cdc"
 	"github.com/ebbline/ebb/internal/destinations/config"
-	"github.com/ebbline/ebb/internal/kafka/topics"
 	"github.com/ebbline/ebb/internal/ops/mapping"
 	"github.com/ebbline/ebb/internal/process"
 	"github.com/ebbline/ebb/internal/process/pgsession"
@@ -59,13 +58,6 @@ type Result struct {
 	Preview *mapping.Report
 	// Err is set if nothing was registered.
 	Err error
-}
-
-// TopicSpec returns the spec of a topic that Ebb creates for a source's events.
-func TopicSpec(name string, partitions int32, replication int16) topics.Spec {
-	const week = "604800000"
-	return topics.Spec{Name: name, Partitions: partitions, ReplicationFactor: replication,
-		Configs: map[string]string{"retention.ms": week, "cleanup.policy": "delete"}}
 }
 
 // Check runs the checks of Apply and changes nothing. Unlike Apply, it always fails with a

@@ -152,7 +152,7 @@ func (j *job) checkPrivileges(ctx context.Context) error {
 // checkNewStream has accepted.
 func (j *job) createStream(ctx context.Context) error {
 	stream := j.spec.Stream(j.Slot)
-	topic := TopicSpec(j.spec.Topic(j.Namespace), j.Partitions, j.Replication)
+	topic := topics.EventSpec(j.Namespace, j.spec.Topic(j.Namespace), j.Partitions, j.Replication)
 	if _, err := topics.Ensure(ctx, j.Kafka, []topics.Spec{topic}); err != nil {
 		return err
 	}

@@ -8,7 +8,6 @@ import (
 
 	"github.com/ebbline/ebb/internal/cdc"
 	"github.com/ebbline/ebb/internal/kafka/topics"
-	"github.com/ebbline/ebb/internal/ops/provision"
 	"github.com/ebbline/ebb/internal/process/names"
 	"github.com/ebbline/ebb/internal/process/pgsession"
 	"github.com/ebbline/ebb/internal/sources"
@@ -54,16 +53,12 @@ func Partitions(embeddedKafka bool) int32 {
 	return 12
 }
 
-// OwnTopics returns the topics that the main slot writes to. Events are retained for a week, and the
-// records needed to rebuild the saga store for a month.
-func OwnTopics(ns names.Namespace, partitions int32, replication int16) (out []topics.Spec) {
-	out = append(out, provision.TopicSpec(ns.Topic(schemas.AggregateCompensation), partitions, replication))
-	for _, aggregate := range []string{schemas.AggregateSaga, schemas.AggregateStep, schemas.AggregateJournal} {
-		spec := provision.TopicSpec(ns.Topic(aggregate), partitions, replication)
-		spec.Configs["retention.ms"] = "2592000000"
-		out = append(out, spec)
+// OwnTopics returns the specs of the topics that the main slot writes to.
+func OwnTopics(ns names.Namespace, partitions int32, replication int16) (specs []topics.Spec) {
+	for _, name := range schemas.OwnTopics(ns) {
+		specs = append(specs, topics.EventSpec(ns, name, partitions, replication))
 	}
-	return out
+	return specs
 }
 
 // Retentions returns the retention period of each topic that Ebb creates: OwnTopics and those of the active sources' tables.
@@ -71,7 +66,7 @@ func Retentions(ns names.Namespace, set sources.Set) map[string]time.Duration {
 	specs := OwnTopics(ns, 1, 0)
 	for _, s := range set.Active() {
 		if s.HasStream() {
-			specs = append(specs, provision.TopicSpec(s.Topic(ns), 1, 0))
+			specs = append(specs, topics.EventSpec(ns, s.Topic(ns), 1, 0))
 		}
 	}
 	out := map[string]time.Duration{}

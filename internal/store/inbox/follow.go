@@ -78,7 +78,7 @@ func (f *Follower) prepare(ctx context.Context, source *sources.Version) (*sourc
 	defer client.Close()
 	topic := source.Topic(f.Namespace)
 	if !source.IsExternal() {
-		if err := topics.EnsureDefault(ctx, client, topic); err != nil {
+		if err := topics.EnsureDefault(ctx, client, f.Namespace, topic); err != nil {
 			f.Logger.WarnContext(ctx, "failed to create topic", "topic", topic, "error", err)
 		}
 		return source, nil
