@@ -1,6 +1,6 @@
 # All services share one image. The subcommand selects the service.
 # The build stage cross-compiles, so an image for another architecture needs no emulation.
-FROM --platform=$BUILDPLATFORM golang:1.26.8 AS build
+FROM --platform=$BUILDPLATFORM golang:1.27.5 AS build
 WORKDIR /src
 COPY go.mod go.sum ./
 RUN --mount=type=cache,target=/go/pkg/mod go mod download

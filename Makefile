@@ -13,7 +13,7 @@ PACKAGES       = $$($(GO) list -e -f '{{if or .TestGoFiles .XTestGoFiles}}{{.Imp
 VCS            = $(shell git rev-parse HEAD >/dev/null 2>&1 || echo -buildvcs=false)
 # The version that `make image` stamps. The image's build context has no Git history.
 VERSION       ?= $(shell git describe --tags --always --dirty 2>/dev/null)
-GOLANGCI_LINT ?= $(GO) run github.com/golangci/golangci-lint/v2/cmd/golangci-lint@v2.12.2
+GOLANGCI_LINT ?= $(GO) run github.com/golangci/golangci-lint/v2/cmd/golangci-lint@v2.16.0
 ACTIONLINT    ?= $(GO) run github.com/rhysd/actionlint/cmd/actionlint@v1.7.12
 GOVULNCHECK   := golang.org/x/vuln/cmd/govulncheck@v1.11.0
 GORELEASER    ?= $(GO) run github.com/goreleaser/goreleaser/v2@v2.11.2

@@ -58,7 +58,7 @@ jobs:
       - uses: actions/setup-go@v6
         with:
           # Use the latest patch release. The minimum version in go.mod lacks security fixes.
-          go-version: "1.26"
+          go-version: "1.27"
           check-latest: true
           cache-dependency-path: "**/go.sum"
       # Replication slots survive a failover only on PostgreSQL 17 or later, and the runner's server is older.

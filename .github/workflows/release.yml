@@ -23,7 +23,7 @@ jobs:
           persist-credentials: false
       - uses: actions/setup-go@v6
         with:
-          go-version: "1.26"
+          go-version: "1.27"
       - run: make test TEST_FLAGS=-count=1
       - run: make upgrade-test FROM="$(test/upgrade/previous-release "$GITHUB_REF_NAME")"
 
@@ -115,7 +115,7 @@ jobs:
           persist-credentials: false
       - uses: actions/setup-go@v6
         with:
-          go-version: "1.26"
+          go-version: "1.27"
           check-latest: true
           cache: false # a release must not depend on what other workflows have cached
       - run: go install github.com/anchore/syft/cmd/syft@v1.33.0 # writes the SBOMs

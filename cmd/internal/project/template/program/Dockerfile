@@ -3,7 +3,7 @@
 # If handlers/go.mod refers to a clone of Ebb, `--build-context ebb-clone=DIR` replaces this stage.
 FROM scratch AS ebb-clone
 
-FROM golang:1.26.8 AS build
+FROM golang:1.27.5 AS build
 ENV CGO_ENABLED=0
 WORKDIR /src
 COPY handlers .
