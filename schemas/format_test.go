@@ -77,7 +77,7 @@ func TestDecodeMessage_RejectsInvalidJSON(t *testing.T) {
 		"a second type":   {edit(`"redo"`, `"Type":"StepUndone","redo"`), "field type"},
 		"missing field":   {edit(`"destination":"payments",`, ""), "field destination"},
 		"null field":      {edit(`"payments"`, "null"), "field destination"},
-		"wrong kind":      {edit(`"payments"`, secret), "field Destination"},
+		"wrong kind":      {edit(`"payments"`, secret), "field destination"},
 		"invalid ID":      {edit("01a22e1c", secret), "invalid value"},
 		"duplicate field": {edit(`"redo"`, `"seq":1,"redo"`), "duplicate"},
 		"not an object":   {`["` + secret + `"]`, "not an object"},

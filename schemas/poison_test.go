@@ -68,7 +68,7 @@ func TestPoison(t *testing.T) {
 		"hostile array":             {wire(310, append(varint(1<<62), 0)), schemas.ReasonInvalid},
 		"hostile nulls":             {wire(310, append(varint(1<<31), 0, 0)), schemas.ReasonInvalid},
 		"hostile negative":          {wire(310, append(varint(-1<<63), 0, 0)), schemas.ReasonInvalid},
-		"hostile map":               {wire(310, append([]byte{0}, varint(1<<40)...)), schemas.ReasonInvalid},
+		"hostile map":               {wire(310, append([]byte{0}, varint(1<<40)...)), schemas.ReasonTruncated},
 		"nesting":                   {wire(311, append([]byte(strings.Repeat("\x02", 900_000)), 0)), schemas.ReasonInvalid},
 		"unknown union branch":      {wire(311, []byte{8}), schemas.ReasonInvalid},
 		"bad uuid":                  {wire(312, secret), schemas.ReasonInvalid},

@@ -23,6 +23,8 @@ func Run(m *testing.M, opts ...goleak.Option) int {
 		code = max(code, 1)
 	}
 	if code == 0 {
+		// After a request whose body it has not read, a server waits for half a second before it closes the connection.
+		opts = append(opts, goleak.IgnoreAnyFunction("net/http.(*conn).closeWriteAndWait"))
 		if err := goleak.Find(opts...); err != nil {
 			fmt.Fprintln(os.Stderr, "testkit: leaked goroutines:", err)
 			code = 1
