@@ -345,7 +345,7 @@ func (s *shop) startMonitorHeartbeat() {
 	}
 	stopped := make(chan error, 1)
 	go func() { stopped <- reporter.Run(s.t.Context()) }()
-	s.t.Cleanup(func() { <-stopped })
+	s.t.Cleanup(func() { _ = <-stopped })
 	testkit.Receive(s.t, ready, "the first heartbeat")
 }
 

@@ -131,7 +131,7 @@ func (o *ticketOffice) serve(t *testing.T, h consumers.Handler[soldTicket, soldT
 		defer close(stopped)
 		stopped <- client.Run(t.Context())
 	}()
-	t.Cleanup(func() { <-stopped })
+	t.Cleanup(func() { _ = <-stopped })
 	return func() error {
 		testkit.Eventually(t, func() (bool, string) { return len(stopped) > 0, "the handler is still running" })
 		return <-stopped

@@ -87,8 +87,7 @@ func (r *router) relation(m *pglogrepl.RelationMessage) error {
 			p.headers = append(p.headers, find(h.column, h.header, textOf))
 		}
 	}
-	var unusable *columnError
-	if errors.As(err, &unusable) {
+	if _, ok := errors.AsType[*columnError](err); ok {
 		return &RowError{Table: p.table, Err: err}
 	}
 	if err == nil {

@@ -58,7 +58,7 @@ func NewLocks(env process.Env) *Locks {
 	l := &Locks{dsn: env.DSN, running: map[string]bool{}, idle: map[string]time.Time{}, closing: make(chan struct{}, 1)}
 	ctx, stop := context.WithCancel(context.Background())
 	checks := loop.Loop{Name: "keep handler locks", Interval: relockInterval, Timeout: queryTimeout, Wake: l.closing, Logger: env.Logger}
-	go checks.Run(ctx, func(context.Context) error { //nolint:unparam // Run requires the result
+	go checks.Run(ctx, func(context.Context) error {
 		open := l.maintain()
 		if !open {
 			stop()

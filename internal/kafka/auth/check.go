@@ -44,8 +44,7 @@ func Check(ctx context.Context, kafka process.Kafka) error {
 	defer client.Close()
 	ctx, cancel := context.WithTimeout(ctx, checkTimeout)
 	defer cancel()
-	var rejected *RejectedError
-	if errors.As(ExplainKafka(client.Ping(ctx)), &rejected) {
+	if rejected, ok := errors.AsType[*RejectedError](ExplainKafka(client.Ping(ctx))); ok {
 		return rejected
 	}
 	return nil

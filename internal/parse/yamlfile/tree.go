@@ -178,8 +178,7 @@ func (r *Reader) addSyntax(err error) {
 	pos := Pos{1, 1}
 	message := "invalid syntax"
 	suggestion := "check the brackets, quotes and indentation before this position"
-	var syntax yaml.Error
-	if errors.As(err, &syntax) {
+	if syntax, ok := errors.AsType[yaml.Error](err); ok {
 		message = messageOf(syntax)
 		tk := syntax.GetToken()
 		pos = position(tk)

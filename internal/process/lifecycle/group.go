@@ -62,8 +62,7 @@ func (g *Group) Run(ctx context.Context) error {
 // Failure returns the error that stopped a group, given the context of one of its actors. It
 // returns nil while the group runs and after a clean shutdown.
 func Failure(ctx context.Context) error {
-	var f *failure
-	if errors.As(context.Cause(ctx), &f) {
+	if f, ok := errors.AsType[*failure](context.Cause(ctx)); ok {
 		return f
 	}
 	return nil

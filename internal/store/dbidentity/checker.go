@@ -137,8 +137,7 @@ func (c *Checker) Start(ctx context.Context) error {
 	c.isService = true
 	c.mu.Unlock()
 	err := c.Verify(ctx)
-	var rejected *RejectedError
-	if errors.As(err, &rejected) {
+	if _, ok := errors.AsType[*RejectedError](err); ok {
 		return err
 	}
 	return nil

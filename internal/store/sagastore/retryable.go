@@ -34,8 +34,7 @@ func Retryable(err error) bool {
 	if err == nil || errors.Is(err, context.Canceled) {
 		return false
 	}
-	var pg *pgconn.PgError
-	if errors.As(err, &pg) {
+	if pg, ok := errors.AsType[*pgconn.PgError](err); ok {
 		switch outcome := pg.Code[:min(2, len(pg.Code))]; outcome {
 		case "08", "53", "57", "58": // connection, resources, operator intervention, system error
 			return true

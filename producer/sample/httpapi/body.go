@@ -35,8 +35,7 @@ type body struct {
 // object.
 func readBody(w http.ResponseWriter, r *http.Request, required bool) (*body, error) {
 	raw, err := io.ReadAll(http.MaxBytesReader(w, r.Body, maxBody))
-	var over *http.MaxBytesError
-	if errors.As(err, &over) {
+	if _, ok := errors.AsType[*http.MaxBytesError](err); ok {
 		return nil, tooLarge.problem("the body exceeds %d bytes", maxBody)
 	}
 	if err != nil {
@@ -114,8 +113,7 @@ func (b *body) parse() error {
 
 // syntaxError returns a problem that includes the error's offset but not the surrounding input.
 func syntaxError(err error) error {
-	var syntax *json.SyntaxError
-	if errors.As(err, &syntax) {
+	if syntax, ok := errors.AsType[*json.SyntaxError](err); ok {
 		return malformed(fmt.Sprintf("the body is not valid JSON: %v, at byte %d", syntax, syntax.Offset))
 	}
 	return malformed("the body is not a complete JSON object")
@@ -137,8 +135,7 @@ func (v *validator) report(field, format string, args ...any) {
 
 // merge adds the problems of an *order.InvalidError.
 func (v *validator) merge(err error) {
-	var bad *order.InvalidError
-	if errors.As(err, &bad) {
+	if bad, ok := errors.AsType[*order.InvalidError](err); ok {
 		for _, p := range bad.Problems {
 			v.report(p.Field, "%s", p.Detail)
 		}
@@ -207,8 +204,7 @@ func (b *body) amount(field string, scale int) order.Amount {
 		return order.Amount{}
 	}
 	amount, err := order.ParseAmount(text, scale)
-	var bad *order.AmountError
-	if errors.As(err, &bad) {
+	if bad, ok := errors.AsType[*order.AmountError](err); ok {
 		b.report(field, "%s", bad.Detail)
 	}
 	return amount

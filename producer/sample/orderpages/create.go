@@ -95,13 +95,11 @@ func (v *orderFormView) validate() (order.New, bool) {
 		scale = order.MaxScale
 	}
 	amount, err := order.ParseAmount(v.Amount.Value, scale)
-	var bad *order.AmountError
-	if errors.As(err, &bad) {
+	if bad, ok := errors.AsType[*order.AmountError](err); ok {
 		v.Amount.Problem = bad.Detail
 	}
 	n.Amount = amount
-	var invalid *order.InvalidError
-	if errors.As(n.Validate(), &invalid) {
+	if invalid, ok := errors.AsType[*order.InvalidError](n.Validate()); ok {
 		for _, problem := range invalid.Problems {
 			if f := v.fields()[problem.Field]; f != nil && f.Problem == "" {
 				f.Problem = problem.Detail

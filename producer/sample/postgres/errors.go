@@ -40,8 +40,7 @@ func classifyCommit(err error) error {
 }
 
 func unavailable(err error) bool {
-	var pg *pgconn.PgError
-	if errors.As(err, &pg) {
+	if pg, ok := errors.AsType[*pgconn.PgError](err); ok {
 		return transient(pg.Code) || pgsession.Stale(pg.Code)
 	}
 	return errors.As(err, new(*schemas.UnavailableError)) || errors.As(err, new(*schemas.NotRegisteredError)) ||

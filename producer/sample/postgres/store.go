@@ -121,8 +121,7 @@ func commit(ctx context.Context, tx pgx.Tx, last *pgx.Batch) error {
 	defer results.Close()
 	for range before {
 		if _, err := results.Exec(); err != nil {
-			var pg *pgconn.PgError
-			if errors.As(err, &pg) {
+			if _, ok := errors.AsType[*pgconn.PgError](err); ok {
 				return classify(err)
 			}
 			return classifyCommit(err)
