@@ -139,8 +139,15 @@ func (in *installation) requireTimesInUTC() {
 	aggregate := "/aggregates/booking/" + in.hotel.bookings[0].reference
 	paths := []string{"/", aggregate, "/api/status", "/api" + aggregate, "/api/activity", "/api/destinations/payment/calls"}
 	for _, path := range paths {
-		status, body := harness.Request(in.t, http.MethodGet, in.services[0].API()+path, "")
-		require.Equal(in.t, http.StatusOK, status, path)
+		var body string
+		in.waitFor("the console did not answer", func() string { // on a busy machine, it answers 503 after its timeout
+			var status int
+			status, body = harness.Request(in.t, http.MethodGet, in.services[0].API()+path, "")
+			if status != http.StatusOK {
+				return path + ": " + http.StatusText(status)
+			}
+			return ""
+		})
 		require.NotRegexp(in.t, `(\+|&#43;|%2B)05(:|%3A)?30|\bIST\b`, body, path)
 	}
 }
