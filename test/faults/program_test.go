@@ -14,6 +14,7 @@ import (
 
 	"github.com/ebbline/ebb/test/fakeapi"
 	"github.com/ebbline/ebb/test/harness"
+	"github.com/ebbline/ebb/test/testkit"
 )
 
 // TestProgram_Deployments takes a program with a handler inside through a kill, a panic and a rolling deployment.
@@ -139,15 +140,14 @@ func (in *installation) requireTimesInUTC() {
 	aggregate := "/aggregates/booking/" + in.hotel.bookings[0].reference
 	paths := []string{"/", aggregate, "/api/status", "/api" + aggregate, "/api/activity", "/api/destinations/payment/calls"}
 	for _, path := range paths {
+		var status int
 		var body string
-		in.waitFor("the console did not answer", func() string { // on a busy machine, it answers 503 after its timeout
-			var status int
+		// On a busy machine, the console's queries can time out.
+		testkit.Eventually(in.t, func() (bool, string) {
 			status, body = harness.Request(in.t, http.MethodGet, in.services[0].API()+path, "")
-			if status != http.StatusOK {
-				return path + ": " + http.StatusText(status)
-			}
-			return ""
+			return status != http.StatusServiceUnavailable, path + " is unavailable"
 		})
+		require.Equal(in.t, http.StatusOK, status, path)
 		require.NotRegexp(in.t, `(\+|&#43;|%2B)05(:|%3A)?30|\bIST\b`, body, path)
 	}
 }
