@@ -23,7 +23,8 @@ func Run(m *testing.M, opts ...goleak.Option) int {
 		code = max(code, 1)
 	}
 	if code == 0 {
-		// After a request whose body it has not read, a server waits for half a second before it closes the connection.
+		// If a handler leaves a request's body unread, net/http sleeps for half a second before it closes the connection.
+		// That goroutine ends by itself, so it is not a leak.
 		opts = append(opts, goleak.IgnoreAnyFunction("net/http.(*conn).closeWriteAndWait"))
 		if err := goleak.Find(opts...); err != nil {
 			fmt.Fprintln(os.Stderr, "testkit: leaked goroutines:", err)
