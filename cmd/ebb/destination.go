@@ -9,6 +9,7 @@ import (
 	"github.com/ebbline/ebb/cmd/internal/cmderr"
 	"github.com/ebbline/ebb/internal/ops/inspect"
 	"github.com/ebbline/ebb/internal/store/sagastore"
+	"github.com/ebbline/ebb/internal/wording"
 )
 
 type destinationCmd struct {
@@ -29,8 +30,9 @@ type destinationArg struct {
 
 type destinationPauseCmd struct {
 	destinationArg
-	For    time.Duration `help:"Resume automatically after this duration." placeholder:"DURATION"`
-	Reason string        `help:"Reason to record in the audit log." required:"" placeholder:"TEXT"`
+	For     time.Duration `help:"Resume automatically after this duration." placeholder:"DURATION"`
+	Shorten bool          `help:"Replace a pause that would end later. Otherwise, that pause stays and the command fails."`
+	Reason  string        `help:"Reason to record in the audit log." required:"" placeholder:"TEXT"`
 }
 
 func (destinationPauseCmd) Help() string {
@@ -44,8 +46,19 @@ func (c *destinationPauseCmd) Run(e *env) error {
 	if c.For < 0 {
 		return cmderr.Usage(errors.New("--for must be positive"))
 	}
-	return c.change(e, "pause", "is paused; its calls will wait until it is resumed", func(operator *sagastore.Operator) error {
-		return operator.Pause(e.ctx, c.Name, c.For, e.auditInfo(c.Reason))
+	message := "is paused; its calls will wait until it is resumed"
+	if c.For > 0 {
+		message = "is paused; its calls will wait for " + wording.Duration(c.For)
+	}
+	return c.change(e, "pause", message, func(operator *sagastore.Operator) error {
+		if c.Shorten {
+			return operator.ShortenPause(e.ctx, c.Name, c.For, e.auditInfo(c.Reason))
+		}
+		err := operator.Pause(e.ctx, c.Name, c.For, e.auditInfo(c.Reason))
+		if errors.Is(err, sagastore.ErrLongerPause) {
+			return fmt.Errorf("%w; if you mean that, add --shorten", err)
+		}
+		return err
 	})
 }
 
@@ -82,7 +95,7 @@ func (c *destinationArg) change(e *env, action, message string, do func(*sagasto
 		return err
 	}
 	if err := do(r.Store.Operator); err != nil {
-		return fmt.Errorf("%w; see `ebb status`", err)
+		return fmt.Errorf("%s %s: %w", action, c.Name, err)
 	}
 	return printOne(e, destinationChange{c.Name, action}, func(w io.Writer, m destinationChange) {
 		fmt.Fprintf(w, "%s %s\n", m.Destination, message)

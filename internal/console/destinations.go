@@ -197,6 +197,7 @@ func destinationPath(name string) string { return "/destinations/" + url.PathEsc
 // destinationPageView is the data of a destination's page.
 type destinationPageView struct {
 	fileView
+	PausedAt time.Time // zero unless it is paused
 	Problems problemTable
 	Calls    callsView
 }
@@ -207,6 +208,10 @@ func (c *Console) destinationPage(r *http.Request) (v destinationPageView, err e
 		return v, err
 	}
 	v.fileView, err = c.destination(r)
+	if err != nil {
+		return v, err
+	}
+	v.PausedAt, err = c.Store.Views.PausedAt(r.Context(), v.Name)
 	if err != nil {
 		return v, err
 	}
@@ -224,6 +229,10 @@ func (c *Console) destinationPage(r *http.Request) (v destinationPageView, err e
 type destinationInput struct {
 	reasonInput
 	For string `json:"for,omitempty"` // pause duration, such as 2h; empty means until resumed
+	// Shorten lets a pause replace one that would end later.
+	Shorten bool `json:"shorten,omitempty"`
+	// PausedAt is the start of the pause that the page showed. Its form resumes no later one.
+	PausedAt time.Time `json:"pausedAt,omitzero"`
 }
 
 // changeDestination pauses or resumes a destination.
@@ -243,9 +252,13 @@ func (c *Console) changeDestination(r *http.Request, in destinationInput, by sag
 		if !ok {
 			return actionResult{}, &inputError{errors.New(`"for" must be a positive duration, such as 30m, 2h or 1d`)}
 		}
-		err = c.Store.Operator.Pause(r.Context(), name, duration, by)
+		pause := c.Store.Operator.Pause
+		if in.Shorten {
+			pause = c.Store.Operator.ShortenPause
+		}
+		err = pause(r.Context(), name, duration, by)
 	case "resume":
-		err = c.Store.Operator.Resume(r.Context(), name, by)
+		err = c.Store.Operator.ResumePause(r.Context(), name, in.PausedAt, by)
 	default:
 		err = errNotFound
 	}

@@ -528,7 +528,7 @@ paths:
     post:
       tags: [destinations]
       summary: Pause or resume a destination
-      description: A pause replaces an existing one. Resuming a destination that is not paused does nothing.
+      description: A pause replaces an existing one, but gets status 409 if that one would end later. Resuming a destination that is not paused does nothing.
       x-role: operator
       parameters: [{ $ref: "#/components/parameters/Name" }, { name: action, in: path, required: true, schema: { enum: [pause, resume] } }]
       requestBody:
@@ -539,7 +539,11 @@ paths:
               type: object
               required: [reason]
               additionalProperties: false
-              properties: { reason: { $ref: "#/components/schemas/Reason" }, for: { type: string, description: "Pause duration, such as 2h. If omitted, the pause lasts until the destination is resumed." } }
+              properties:
+                reason: { $ref: "#/components/schemas/Reason" }
+                for: { type: string, description: "Pause duration, such as 2h. If omitted, the pause lasts until the destination is resumed." }
+                shorten: { type: boolean, description: Lets the pause replace one that would end later. }
+                pausedAt: { type: string, description: "A time. Resuming gets status 409 if the pause began after it." }
       responses:
         "200":
           description: The destination was paused or resumed

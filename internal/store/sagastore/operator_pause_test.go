@@ -45,13 +45,76 @@ func TestPause_BlocksClaims(t *testing.T) {
 	require.Equal(t, "operator: resume destination: seen at the destination", b.actions()[3])
 }
 
+func TestPause_NeverShortensAnother(t *testing.T) {
+	t.Parallel()
+	const untilResumed = 0
+	colleague := Action{Who: "kim", Reason: "it charges twice"}
+	for name, tc := range map[string]struct {
+		first, second time.Duration
+		want          error
+	}{
+		"an end for a pause without one": {untilResumed, 15 * time.Minute, ErrLongerPause},
+		"an earlier end":                 {4 * time.Hour, time.Hour, ErrLongerPause},
+		"a later end":                    {time.Hour, 4 * time.Hour, nil},
+		"the same duration":              {time.Hour, time.Hour, nil},
+		"no end for a pause with one":    {time.Hour, untilResumed, nil},
+		"no end for either":              {untilResumed, untilResumed, nil},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			b := setup(t, dest("a"))
+			require.NoError(t, b.Operator.Pause(t.Context(), "a", tc.first, colleague))
+			err := b.Operator.Pause(t.Context(), "a", tc.second, by)
+			require.ErrorIs(t, err, tc.want)
+
+			wantWho := by.Who
+			if tc.want != nil {
+				require.ErrorContains(t, err, "kim has paused a until")
+				require.ErrorContains(t, err, colleague.Reason)
+				wantWho = colleague.Who
+			}
+			var who string
+			require.NoError(t, b.pool.QueryRow(t.Context(), "SELECT who FROM ebb.paused_destinations").Scan(&who))
+			require.Equal(t, wantWho, who)
+		})
+	}
+}
+
+func TestPause_RecordsARepeatOnce(t *testing.T) {
+	t.Parallel()
+	b := setup(t, dest("a"))
+	for _, duration := range []time.Duration{time.Hour, time.Hour, 4 * time.Hour, 0, 0} {
+		require.NoError(t, b.Operator.Pause(t.Context(), "a", duration, by))
+	}
+	require.Len(t, b.actions(), 3)
+}
+
+func TestResumePause_KeepsANewerPause(t *testing.T) {
+	t.Parallel()
+	b := setup(t, dest("a"))
+	b.read("a", event(1, "OrderCreated", "7", 1))
+	require.NoError(t, b.Operator.Pause(t.Context(), "a", time.Hour, by))
+	seen, err := b.Views.PausedAt(t.Context(), "a")
+	require.NoError(t, err)
+	require.NoError(t, b.Operator.Pause(t.Context(), "a", 0, Action{Who: "kim", Reason: "it charges twice"}))
+
+	require.ErrorIs(t, b.Operator.ResumePause(t.Context(), "a", seen, by), ErrOtherPause)
+	require.Empty(t, b.claim("a"))
+
+	seen, err = b.Views.PausedAt(t.Context(), "a")
+	require.NoError(t, err)
+	require.NoError(t, b.Operator.ResumePause(t.Context(), "a", seen, by))
+	require.NoError(t, b.Operator.ResumePause(t.Context(), "a", seen, by), "a double click")
+	require.Len(t, b.claim("a"), 1)
+}
+
 func TestPause_Expires(t *testing.T) {
 	t.Parallel()
 	b := setup(t, dest("a"), dest("b"))
 	require.NoError(t, b.Operator.Pause(t.Context(), "a", 0, by))
 	require.NoError(t, b.Operator.Pause(t.Context(), "b", time.Hour, by))
 	// The second pause of each destination replaces the first.
-	require.NoError(t, b.Operator.Pause(t.Context(), "a", time.Hour, by))
+	require.NoError(t, b.Operator.ShortenPause(t.Context(), "a", time.Hour, by))
 	require.NoError(t, b.Operator.Pause(t.Context(), "b", 0, by))
 	b.read("a", event(1, "OrderCreated", "7", 1))
 	_, err := b.Compensations.Sweep(t.Context(), time.Hour, 10)
