@@ -78,6 +78,7 @@ type skippedCancel struct {
 }
 
 func (r *Runner) cancel(ctx context.Context, i unsentCancel, by sagastore.Action) (skippedCancel, error) {
+	by.BeforeCommit = i.check
 	err := i.cancel(ctx, r.cfg.Pool, r.cfg.Store.Operator, by)
 	switch {
 	case errors.Is(err, saga.ErrAlreadyCompensated): // possibly by this item, before a crash
@@ -90,13 +91,10 @@ func (r *Runner) cancel(ctx context.Context, i unsentCancel, by sagastore.Action
 	return skippedCancel{}, err
 }
 
-// cancel cancels the item's aggregate, or returns ErrChanged.
+// cancel cancels the item's aggregate, or returns ErrChanged. by.BeforeCommit must call check.
 func (i unsentCancel) cancel(ctx context.Context, pool *pgxpool.Pool, operator *sagastore.Operator, by sagastore.Action) error {
 	if err := i.checkNotRecreated(ctx, pool); err != nil {
 		return err
-	}
-	by.BeforeCommit = func(_ context.Context, _ pgx.Tx, results []sagastore.Released) error {
-		return i.check(results[0].Impact)
 	}
 	return operator.CancelSaga(ctx, i.Saga, by)
 }
@@ -118,15 +116,17 @@ func (i unsentCancel) checkNotRecreated(ctx context.Context, pool *pgxpool.Pool)
 
 // check returns ErrChanged unless the cancel has the previewed impact. One that causes no work
 // passes, so that it can be repeated after a crash.
-func (i unsentCancel) check(impact saga.Impact) error {
+func (i unsentCancel) check(_ context.Context, _ pgx.Tx, results []sagastore.Released) error {
+	impact := results[0].Impact
 	if len(impact.Work) > 0 && impact.Fingerprint != i.Fingerprint {
 		return fmt.Errorf("cancel %s: %w", i.Key, ErrChanged)
 	}
 	return nil
 }
 
-// CancelAggregate executes a saved Cancel plan for one aggregate at once, without an operation. It
-// may return ErrNoPlan, ErrInvalid, ErrChanged, or an error of sagastore.Operator.CancelSaga.
+// CancelAggregate executes a saved Cancel plan for one aggregate at once, without an operation. Executing the
+// same plan again changes nothing. It may return ErrNoPlan, ErrInvalid, ErrChanged, or an error of
+// sagastore.Operator.CancelSaga.
 func CancelAggregate(ctx context.Context, cfg inspect.StatusConfig, key sagastore.Key, plan string, by sagastore.Action) error {
 	_, items, err := loadFor[planItem](ctx, cfg.Pool, plan, Cancel, "")
 	if err != nil {
@@ -137,11 +137,16 @@ func CancelAggregate(ctx context.Context, cfg inspect.StatusConfig, key sagastor
 	}
 	for n, item := range items {
 		i := unsentCancel{Saga: item.Saga, Key: key, Fingerprint: item.Fingerprint, Creates: item.Epoch}
-		err := i.cancel(ctx, cfg.Pool, cfg.Store.Operator, by)
-		if n > 0 && errors.Is(err, saga.ErrAlreadyCompensated) { // a second attempt is canceled with the first
+		by.BeforeCommit = i.check
+		cancel := func(by sagastore.Action) error { return i.cancel(ctx, cfg.Pool, cfg.Store.Operator, by) }
+		if n == 0 {
+			if err := executeOnce(ctx, cfg.Pool, plan, by, cancel); err != nil {
+				return err
+			}
 			continue
 		}
-		if err != nil {
+		err := cancel(by)
+		if err != nil && !errors.Is(err, saga.ErrAlreadyCompensated) { // a second attempt is canceled with the first
 			return err
 		}
 	}

@@ -143,7 +143,7 @@ func (d Decision) startSkip(ctx context.Context, cfg inspect.StatusConfig, plan 
 }
 
 // Apply executes the plan that Preview returned for the same decision. A retry, or a skip without a
-// destination, starts an operation.
+// destination, starts an operation. Applying the same plan again changes nothing.
 // Apply may return ErrChanged, or an error of Start or resolve.Apply.
 func (d Decision) Apply(ctx context.Context, cfg inspect.StatusConfig, plan string, by sagastore.Action) error {
 	if err := d.Validate(); err != nil {
@@ -169,7 +169,9 @@ func (d Decision) Apply(ctx context.Context, cfg inspect.StatusConfig, plan stri
 		}
 		return nil
 	}
-	return resolve.Apply(ctx, cfg.Store, d.Saga, d.Request, by)
+	return executeOnce(ctx, cfg.Pool, plan, by, func(by sagastore.Action) error {
+		return resolve.Apply(ctx, cfg.Store, d.Saga, d.Request, by)
+	})
 }
 
 // resolveStep applies r to one step, and calls then before the transaction commits.

@@ -280,7 +280,8 @@ func items(ctx context.Context, pool *pgxpool.Pool, sql string, id int64, args .
 type Change func(ctx context.Context, pool *pgxpool.Pool, id int64, by sagastore.Action) error
 
 // Pause prevents an operation from releasing more items until Resume is called. Pause, Resume and
-// Stop may return ErrNoOperation, ErrState or sagastore.ErrNoReason.
+// Stop may return ErrNoOperation, ErrState or sagastore.ErrNoReason. They do nothing if they
+// repeat the latest action on the operation, with the same operator and reason.
 func Pause(ctx context.Context, pool *pgxpool.Pool, id int64, by sagastore.Action) error {
 	return changeState(ctx, pool, id, Paused, by, Running)
 }
@@ -340,14 +341,23 @@ func changeState(ctx context.Context, pool *pgxpool.Pool, id int64, to State, by
 			return fmt.Errorf("%w: %d", ErrNoOperation, id)
 		case err != nil:
 			return fmt.Errorf("operation %d: %w", id, err)
-		case !slices.Contains(from, current):
-			return fmt.Errorf("operation %d is %s: %w", id, strings.ToLower(string(current)), ErrState)
 		}
 		action := map[State]string{Paused: "pause", Running: "resume", Stopped: "stop"}[to] + " operation"
-		if err := sagastore.RecordAction(ctx, tx, action, fmt.Sprint("operation ", id), by); err != nil {
+		target := fmt.Sprint("operation ", id)
+		if slices.Contains(from, current) {
+			if err := sagastore.RecordAction(ctx, tx, action, target, by); err != nil {
+				return err
+			}
+			return setState(ctx, tx, id, to, by.Reason+" ("+by.Who+")")
+		}
+		isRepeat, err := sagastore.IsLatestAction(ctx, tx, action, target, by)
+		if err != nil {
 			return err
 		}
-		return setState(ctx, tx, id, to, by.Reason+" ("+by.Who+")")
+		if isRepeat {
+			return nil
+		}
+		return fmt.Errorf("operation %d is %s: %w", id, strings.ToLower(string(current)), ErrState)
 	})
 }
 

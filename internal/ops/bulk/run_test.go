@@ -198,7 +198,9 @@ func TestPauseResumeAndStop(t *testing.T) {
 	other := b.retry(Selection{Filter: inspect.Filter{ID: eventID(30).String()}})
 	b.await(other, finished) // by now the runner has seen the paused operation
 	require.Equal(t, 30, b.operation(id).Pending)
-	require.ErrorIs(t, Pause(t.Context(), b.pool, id, by), ErrState)
+	require.NoError(t, Pause(t.Context(), b.pool, id, by), "a double click")
+	require.Equal(t, 1, b.count("SELECT count(*) FROM ebb.operator_actions WHERE action = 'pause operation'"))
+	require.ErrorIs(t, Pause(t.Context(), b.pool, id, sagastore.Action{Who: "kim", Reason: by.Reason}), ErrState)
 	require.ErrorIs(t, Resume(t.Context(), b.pool, 99, by), ErrNoOperation)
 	require.ErrorIs(t, Stop(t.Context(), b.pool, id, sagastore.Action{}), sagastore.ErrNoReason)
 
@@ -211,6 +213,8 @@ func TestPauseResumeAndStop(t *testing.T) {
 		Number: skipped[0].Number, Saga: eventID(30).String(), Aggregate: "order", AggregateID: "30", Destination: "billing", Direction: "do",
 		State: "SKIPPED", Reason: sagastore.ErrStaleSelection.Error(),
 	}}, skipped)
+	require.NoError(t, Resume(t.Context(), b.pool, id, by), "the operation has finished between two clicks")
+	require.ErrorIs(t, Pause(t.Context(), b.pool, id, by), ErrState)
 	require.ErrorIs(t, Stop(t.Context(), b.pool, id, by), ErrState)
 }
 

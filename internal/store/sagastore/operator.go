@@ -121,6 +121,18 @@ func RecordAction(ctx context.Context, db pgsession.Execer, action, target strin
 	return nil
 }
 
+// IsLatestAction reports whether the latest entry of the audit log about a target is this action, with the same operator
+// and reason.
+func IsLatestAction(ctx context.Context, db pgsession.Database, action, target string, by Action) (bool, error) {
+	const sql = `SELECT coalesce((SELECT (action, who, reason) = ($2, $3, $4)
+	FROM ebb.operator_actions WHERE target = $1 ORDER BY id DESC LIMIT 1), false)`
+	var isLatest bool
+	if err := db.QueryRow(ctx, sql, target, action, sanitize(by.Who), sanitize(by.Reason)).Scan(&isLatest); err != nil {
+		return false, fmt.Errorf("read the latest action on %s: %w", target, err)
+	}
+	return isLatest, nil
+}
+
 // RecordDenial records that a user was denied a route, such as "POST /api/operations". It skips repeats within a minute, so
 // that a client that retries cannot fill the audit log.
 func RecordDenial(ctx context.Context, db pgsession.Execer, route string, by Action) error {
