@@ -107,11 +107,21 @@ func startIncident(t *testing.T) *incident {
 	s.api.Handler = func(r fakeapi.Request) fakeapi.Response {
 		return fakeapi.JSON(http.StatusOK, fmt.Sprintf(`{"id":"%s_%d","status":"ok"}`, r.Path[1:4], 1000+calls.Add(1)))
 	}
+	s.launch(incidentDestinations)
+	s.blockOrders()
+	s.delayOrders()
+	return s
+}
+
+// launch starts Ebb with the given destinations of each source.
+func (s *incident) launch(sources map[string]map[string]string) {
+	t := s.t
+	t.Helper()
 	apiURL := s.api.Start(t)
 	dsn := testkit.DB(t, sagastore.Migrate)
 	pool := testkit.Pool(t, dsn)
 	destinations := t.TempDir()
-	for source, files := range incidentDestinations {
+	for source, files := range sources {
 		_, err := pool.Exec(t.Context(), fmt.Sprintf(incidentTable, source))
 		require.NoError(t, err)
 		s.write(s.sources, source+".yaml", fmt.Sprintf(incidentSource, source))
@@ -123,9 +133,6 @@ func startIncident(t *testing.T) *incident {
 		DSN: dsn, Destinations: destinations, Env: []string{"EBB_BY=operator-1", "API=" + apiURL},
 		Slot: testkit.Name(t, "slot"), Args: []string{"--sources", s.sources},
 	})
-	s.blockOrders()
-	s.delayOrders()
-	return s
 }
 
 // blockOrders causes the problems that need action. Outages would hold these orders up, so it runs first.
