@@ -86,6 +86,8 @@
 // Return [RetryAfter] for a 429. Return a 5xx or a timeout unchanged, and never as [Unavailable],
 // because the call may have taken effect.
 //
+// Wrap an error in [WithCode] to name its cause. Ebb groups errors by their codes, and never by their messages.
+//
 // Ebb stores and logs the message of an error or panic, and sends it in outcomes. It first reduces
 // each URL to its scheme and host. It recognizes no other secret, so keep those out of the message.
 //
@@ -172,8 +174,8 @@
 // Paths under redact.body apply to both input and output. Their values are encrypted at rest and
 // masked in the console. The handler receives them unmasked, except that Poll and Abort receive a
 // pending output without them. Error and panic messages could quote them, so with redact.body Ebb
-// stores and logs only the kind of error. Log details in the handler. Ebb and your program both need
-// EBB_ENCRYPTION_KEY.
+// stores and logs only the kind of error and its code. Log details in the handler. Ebb and your program
+// both need EBB_ENCRYPTION_KEY.
 //
 // # Wiring
 //

@@ -54,6 +54,17 @@ func Misconfigured(err error) error {
 	return classified(saga.OutcomeMisconfigured, 0, err, "misconfigured")
 }
 
+// WithCode gives err a code, such as "card_declined". Headlines show the code, `ebb status` reports one problem for each,
+// and --error selects by it. All of a destination's errors without a code have the code "handler_error".
+//
+// A code has up to 64 ASCII letters, digits and the signs "_./-", and starts with a letter or a digit. It must be the same for every order
+// with the same problem. Ebb ignores one that has another form, looks like a generated ID or repeats a value of the order.
+// It shows a code even if redact.body withholds the message.
+//
+// WithCode does not change what err says about the call, and may be used inside or outside [Reject] and the other
+// functions. The result is never nil. If err is nil, its message is the code.
+func WithCode(code string, err error) error { return &gocall.CodedError{Code: code, Err: err} }
+
 func classified(outcome saga.Outcome, wait time.Duration, err error, summary string) error {
 	return &gocall.Error{Outcome: outcome, RetryAfter: max(wait, 0), Summary: summary, Err: err}
 }

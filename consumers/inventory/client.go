@@ -122,7 +122,11 @@ func (r response) hasError(httpStatus int, code string) bool {
 	return r.httpStatus == httpStatus && r.Code == code
 }
 
-// asError describes the response to an operator, as in "HTTP 422: out_of_stock".
+// asError describes the response to an operator, as in "HTTP 422: out_of_stock". Ebb groups the errors by the API's code.
 func (r response) asError() error {
-	return fmt.Errorf("HTTP %d: %s", r.httpStatus, cmp.Or(r.Code, r.Status, "unrecognized response"))
+	err := fmt.Errorf("HTTP %d: %s", r.httpStatus, cmp.Or(r.Code, r.Status, "unrecognized response"))
+	if r.Code == "" {
+		return err
+	}
+	return consumers.WithCode(r.Code, err)
 }

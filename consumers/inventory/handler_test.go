@@ -2,6 +2,7 @@ package inventory_test
 
 import (
 	"errors"
+	"fmt"
 	"io"
 	"net/http"
 	"net/http/httptest"
@@ -55,18 +56,22 @@ func newStubbedHandler(t *testing.T, status int, body string) *inventory.Handler
 
 var call = consumers.Call[inventory.Order]{IdempotencyKey: "key-1", Input: order}
 
+func apiError(status int, code string) error {
+	return consumers.WithCode(code, fmt.Errorf("HTTP %d: %s", status, code))
+}
+
 func TestDo_ClassifiesOnlyCertainFailures(t *testing.T) {
 	for _, test := range []struct {
 		status int
 		body   string
 		want   error
 	}{
-		{422, `{"code":"out_of_stock"}`, consumers.Reject(errors.New("HTTP 422: out_of_stock"))},
-		{503, `{"code":"unavailable"}`, consumers.RetryAfter(4*time.Second, errors.New("HTTP 503: unavailable"))},
-		{401, `{"code":"expired_token"}`, consumers.Misconfigured(errors.New("HTTP 401: expired_token"))},
+		{422, `{"code":"out_of_stock"}`, consumers.Reject(apiError(422, "out_of_stock"))},
+		{503, `{"code":"unavailable"}`, consumers.RetryAfter(4*time.Second, apiError(503, "unavailable"))},
+		{401, `{"code":"expired_token"}`, consumers.Misconfigured(apiError(401, "expired_token"))},
 		// After these, the stock may be reserved.
-		{422, `{"code":"idempotency_key_reused"}`, errors.New("HTTP 422: idempotency_key_reused")},
-		{409, `{"code":"in_progress"}`, errors.New("HTTP 409: in_progress")},
+		{422, `{"code":"idempotency_key_reused"}`, apiError(422, "idempotency_key_reused")},
+		{409, `{"code":"in_progress"}`, apiError(409, "in_progress")},
 		{503, `<h1>Upstream timed out</h1>`, errors.New("HTTP 503: unrecognized response")},
 		{200, `{"status":"reserved"}`, errors.New("HTTP 200: reserved")}, // without an ID to release
 	} {
@@ -108,7 +113,7 @@ func TestDo_DoesNotHideALostResponse(t *testing.T) {
 
 func TestFind_ReportsRejection(t *testing.T) {
 	_, err := newStubbedHandler(t, 200, `{"status":"rejected","code":"out_of_stock"}`).Find(t.Context(), call)
-	require.Equal(t, consumers.Reject(errors.New("HTTP 200: out_of_stock")), err)
+	require.Equal(t, consumers.Reject(apiError(200, "out_of_stock")), err)
 }
 
 // A proxy's 404 does not prove that there is no reservation.

@@ -56,7 +56,7 @@ func (a authorizer) Do(ctx context.Context, call consumers.Call[payment]) (autho
 	params.SetIdempotencyKey(call.IdempotencyKey)
 	intent, err := a.client.V1PaymentIntents.Create(ctx, params)
 	if refusal, ok := errors.AsType[*stripe.Error](err); ok && isDecline(refusal) {
-		return authorization{}, consumers.Reject(errors.New(string(refusal.Code)))
+		return authorization{}, consumers.Reject(consumers.WithCode(string(refusal.Code), nil))
 	}
 	if err != nil {
 		return authorization{}, classify(err)
@@ -128,7 +128,7 @@ func classify(err error) error {
 		return err
 	}
 	// The SDK's own message is the whole response, which can include the client secret.
-	err = fmt.Errorf("status %d: %s", response.HTTPStatusCode, response.Msg)
+	err = consumers.WithCode(string(response.Code), fmt.Errorf("status %d: %s", response.HTTPStatusCode, response.Msg))
 	if response.Code == stripe.ErrorCodeResourceMissing { // such as a card that belongs to another Stripe account
 		return consumers.Misconfigured(err)
 	}

@@ -135,8 +135,8 @@ const (
 	ReasonInvalidDelay ReasonCode = "invalid_delay"
 	// ReasonNoRoute means that no route of the destination file matches the event.
 	ReasonNoRoute ReasonCode = "no_route"
-	// ReasonHandlerError means that a Go handler returned an error. CodeArg is its name, if it has
-	// one.
+	// ReasonHandlerError means that a Go handler returned an error. CodeArg is its code, or else its
+	// message in quotation marks, unless that is withheld.
 	ReasonHandlerError ReasonCode = "handler_error"
 	// ReasonHandlerPanicked means that a Go handler panicked, or ended its goroutine.
 	ReasonHandlerPanicked ReasonCode = "handler_panicked"

@@ -34,22 +34,22 @@ type Health string
 // The values of Health.
 const (
 	Up     Health = "up"     // no failure of the API is known
-	Slow   Health = "slow"   // calls are rate limited or far behind, or a handler times out
-	Down   Health = "down"   // calls fail
+	Slow   Health = "slow"   // calls are rate limited or far behind
+	Down   Health = "down"   // calls fail or time out
 	Paused Health = "paused" // an operator has stopped the calls
 )
 
 // Title returns the health as a label, such as "Up".
 func (h Health) Title() string { return Capitalize(string(h)) }
 
-// Headline says what happened, why, and what is still in effect. It never contains rule text, a UUID, the
+// Headline says what happened, why, and what is still in effect. Ebb's own words never contain rule text, a UUID, the
 // name of an internal state or a chain of errors. No field ends with a period.
 type Headline struct {
 	// Title is a few words, such as "Refund blocked".
 	Title string `json:"title"`
 	// Detail is a clause, such as "payments returned". Error completes it.
 	Detail string `json:"detail,omitempty"`
-	// Error is the API's own error, such as "409 balance_insufficient".
+	// Error is the API's own error, such as "409 balance_insufficient". It may also be a Go handler's message, in quotation marks.
 	Error string `json:"error,omitempty"`
 	// Effect is a sentence, such as "612.50 EUR is still charged".
 	Effect string `json:"effect,omitempty"`

@@ -119,6 +119,21 @@ func (e *Error) Error() string {
 
 func (e *Error) Unwrap() error { return e.Err }
 
+// CodedError is an error with a code by which it is grouped. It says nothing about the outcome.
+type CodedError struct {
+	Code string
+	Err  error
+}
+
+func (e *CodedError) Error() string {
+	if e.Err == nil {
+		return e.Code
+	}
+	return e.Err.Error()
+}
+
+func (e *CodedError) Unwrap() error { return e.Err }
+
 // Result is the outcome of an attempt. Output is not redacted.
 type Result struct {
 	saga.Result
@@ -145,13 +160,18 @@ func failure(result saga.Outcome, code saga.ReasonCode, reason string) Result {
 	return r
 }
 
-// handlerError returns the result for an error that a handler returned. The error of a sensitive call stays
-// unnamed, because its message cannot be masked.
+// handlerError returns the result for an error that a handler returned.
 func handlerError(result saga.Outcome, call Call, err error) Result {
 	r := failure(result, saga.ReasonHandlerError, call.describe(err))
-	if !call.Sensitive {
-		r.CodeArg = apierror.InMessage(r.Reason, call.Input, call.Output)
+	var code string
+	if coded, ok := errors.AsType[*CodedError](err); ok {
+		code = coded.Code
 	}
+	message := r.Reason
+	if call.Sensitive { // the reason only says that the message is withheld
+		message = ""
+	}
+	r.CodeArg = apierror.OfHandler(code, message, call.Input, call.Output, []byte(call.Event.AggregateID))
 	return r
 }
 

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"net/http"
+	"time"
 
 	"github.com/ebbline/ebb/internal/destinations/config"
 	"github.com/ebbline/ebb/internal/saga"
@@ -11,13 +12,19 @@ import (
 	"github.com/ebbline/ebb/internal/wording"
 )
 
+const titleRetryRequested = "Retry requested"
+
+// retryGrace is how long a handler may only ask for retries before its destination is down. consumers.RetryAfter may
+// stand for a rate limit or for an outage, but a rate limit usually lets some call through within a minute.
+const retryGrace = time.Minute
+
 // describe returns the health of a destination and the reason why its steps are waiting. It decides both, so that
 // they agree: a destination is not down if the headline blames Ebb, a proxy or a handler's code.
 func (q *Queue) describe(kind StallKind) (wording.Health, wording.Headline) {
 	failure := func(title string) wording.Headline {
 		h := describeFailure(title, q.Name, q.Outage.Failure)
 		h.Detail = cmp.Or(h.Detail, "Calls to "+q.Name+" are failing")
-		return h
+		return ForGroup(h, q.Steps)
 	}
 	if kind == Misconfigured || kind == Failing {
 		if i, impeded := impedimentOf(q.Name, q.Outage.Failure); impeded {
@@ -43,10 +50,12 @@ func (q *Queue) describe(kind StallKind) (wording.Health, wording.Headline) {
 		return wording.Up, q.unattendedHeadline()
 	case q.Outage != nil && q.Outage.Failure.Status == http.StatusTooManyRequests:
 		return wording.Slow, failure("Rate limited")
-	case q.Outage != nil && q.Outage.RetryRequested && q.Outage.Failure.Code == saga.ReasonHandlerError:
-		return wording.Slow, failure("Retry requested") // consumers.RetryAfter may stand for a rate limit or for an outage
+	case q.Outage != nil && q.Outage.IsHandlerRetry() && q.Now.Sub(q.Outage.Since) < retryGrace:
+		return wording.Slow, failure(titleRetryRequested)
+	case q.Outage != nil && q.Outage.IsHandlerRetry():
+		return wording.Down, failure(titleRetryRequested)
 	case q.Outage != nil && q.Outage.Failure.Code == saga.ReasonHandlerTimeout:
-		return wording.Slow, failure(titleTimedOut)
+		return wording.Down, failure(titleTimedOut)
 	case q.Outage != nil:
 		return wording.Down, failure("API down")
 	case q.Backlogged:
@@ -110,7 +119,7 @@ func (q *Queue) HoldHeadline() wording.Headline {
 	if q.Hold.Failure == (saga.Failure{}) {
 		return wording.Headline{Title: titleHeld, Detail: q.Name + " has failed too many requests"}
 	}
-	return rejectionHeadline(titleHeld, q.Name, q.Hold.Failure)
+	return ForGroup(rejectionHeadline(titleHeld, q.Name, q.Hold.Failure), q.Hold.Steps)
 }
 
 // DeadLettersHeadline describes a number of dead letters that have the same code.

@@ -271,9 +271,14 @@ func describeFailure(title, name string, f saga.Failure) wording.Headline {
 	if f.Code == saga.ReasonProxiedStatus {
 		name += " or its proxy"
 	}
-	if f.Status != 0 || f.Code == saga.ReasonHandlerError && f.Name != "" {
+	if f.Status != 0 {
 		h.Detail = name + " returned"
 		h.Error = ErrorOf(f)
+		return h
+	}
+	if f.Code == saga.ReasonHandlerError && f.Name != "" {
+		h.Detail = name + " returned"
+		h.Error = f.Name
 		return h
 	}
 	switch f.Code {

@@ -58,12 +58,17 @@ type Outage struct {
 	// Throttled is set if all failures have status 429, and there are too few to blame the destination.
 	Throttled bool
 
-	// These describe the step that has been failing for the longest time. Failure is masked.
+	// These describe the step whose failure names the outage. Failure is masked.
 	Code           saga.ReasonCode
 	Reason         string
 	Failure        saga.Failure
 	Misconfigured  bool
 	RetryRequested bool // its latest call had the outcome RETRY
+}
+
+// IsHandlerRetry reports whether the failure is a Go handler's request for a retry.
+func (o *Outage) IsHandlerRetry() bool {
+	return o.RetryRequested && o.Failure.Code == saga.ReasonHandlerError
 }
 
 // NeedsOperator reports whether waiting for the API cannot end the outage.

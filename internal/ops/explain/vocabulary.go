@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"github.com/ebbline/ebb/internal/destinations/render"
+	"github.com/ebbline/ebb/internal/parse/apierror"
 	"github.com/ebbline/ebb/internal/saga"
 	"github.com/ebbline/ebb/internal/wording"
 )
@@ -38,10 +39,19 @@ func ErrorOf(f saga.Failure) string {
 	switch {
 	case f.Status != 0:
 		return strings.TrimSpace(strconv.Itoa(f.Status) + " " + f.Name)
-	case f.Name != "":
+	case f.Name != "" && !apierror.IsQuote(f.Name):
 		return f.Name
 	}
 	return string(f.Code)
+}
+
+// ForGroup returns the headline of one step as that of a group with the given number of members. A quoted message is
+// then only an example.
+func ForGroup(h wording.Headline, members int64) wording.Headline {
+	if members > 1 && apierror.IsQuote(h.Error) {
+		h.Detail += " errors such as"
+	}
+	return h
 }
 
 // NoError is the value of inspect.Filter.Error for the steps that have had no failure.

@@ -9,7 +9,9 @@ import (
 
 	"github.com/jackc/pgx/v5"
 
+	"github.com/ebbline/ebb/internal/destinations/render"
 	"github.com/ebbline/ebb/internal/ops/explain"
+	"github.com/ebbline/ebb/internal/parse/apierror"
 	"github.com/ebbline/ebb/internal/saga"
 	"github.com/ebbline/ebb/internal/store/sagastore"
 	"github.com/ebbline/ebb/internal/wording"
@@ -182,12 +184,14 @@ func (f *Finding) describeLike(v sagastore.SagaView, labels wording.Labels) {
 	if f.Code == SagaRetrying {
 		f.Headline = explain.RetryingHeadline(*t, labels)
 	}
+	f.Headline = explain.ForGroup(f.Headline, f.Impact.Aggregates)
 	f.Headline.Effect = "" // it differs between aggregates
 	f.Impact.Reason = t.Reason
+	quotesLookup := apierror.IsQuote(t.CodeArg) && t.Failure.Name != render.Mask
 	switch {
 	case f.Impact.Diagnosis == "":
 		f.Impact.Diagnosis = explain.Diagnosis(t.Failure, t.Reason)
-	case t.Code == saga.ReasonHandlerTimeout, t.Code == saga.ReasonHandlerPanicked: // only the lookup's own error has the cause
+	case t.Code == saga.ReasonHandlerTimeout, t.Code == saga.ReasonHandlerPanicked, quotesLookup: // only the lookup's own error has the cause
 		f.Impact.Diagnosis += "; " + t.Reason
 	}
 	switch {

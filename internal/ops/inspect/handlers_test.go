@@ -15,6 +15,7 @@ import (
 	"github.com/ebbline/ebb/internal/saga"
 	"github.com/ebbline/ebb/internal/store/sagastore"
 	"github.com/ebbline/ebb/internal/wording"
+	"github.com/ebbline/ebb/test/testkit/flowtest"
 )
 
 // freeLocks is a gocall.Locker whose keys are never taken.
@@ -36,6 +37,8 @@ func exhaustPool() error { return fmt.Errorf("acquire a connection: %w", context
 
 func failWith503() error { return errors.New("status 503") }
 
+func failWithCode() error { return consumers.WithCode("maintenance", failWith503()) }
+
 func crash() error { panic("nil map") }
 
 // The finding, the order's headline and the destination's health all tell the same story.
@@ -48,11 +51,11 @@ func TestHandlerFailures_ReadAsWhatTheyAre(t *testing.T) {
 		health                   wording.Health
 	}{
 		"timeout": {
-			do: exhaustPool, health: wording.Slow, headline: "Handler timed out. The Go handler pay did not finish in time.",
+			do: exhaustPool, health: wording.Down, headline: "Handler timed out. The Go handler pay did not finish in time.",
 			detail: "timed out or canceled: acquire a connection: context deadline exceeded", advice: "connection pool",
 		},
 		"timeout with redact": {
-			do: exhaustPool, sensitive: true, health: wording.Slow, headline: "Handler timed out. The Go handler pay did not finish in time.",
+			do: exhaustPool, sensitive: true, health: wording.Down, headline: "Handler timed out. The Go handler pay did not finish in time.",
 			detail: "timed out or canceled: *fmt.wrapError (message withheld by redact.body)", advice: "connection pool",
 		},
 		"panic": {
@@ -60,17 +63,25 @@ func TestHandlerFailures_ReadAsWhatTheyAre(t *testing.T) {
 			detail: "panic: nil map", advice: "fix the bug",
 		},
 		"error": {
-			do: failWith503, health: wording.Down, headline: "API down. pay returned status 503.",
+			do: failWith503, health: wording.Down, headline: "API down. pay returned “status 503”.",
 			detail: "status 503", advice: "wait for the destination",
+		},
+		"code": {
+			do: failWithCode, health: wording.Down, headline: "API down. pay returned maintenance.",
+			detail: "status 503", advice: "wait for the destination",
+		},
+		"code with redact": {
+			do: failWithCode, sensitive: true, health: wording.Down, headline: "API down. pay returned maintenance.",
+			detail: "*gocall.CodedError (message withheld by redact.body)", advice: "wait for the destination",
 		},
 		"Unavailable": {
 			do:     func() error { return consumers.Unavailable(errors.New("connection refused")) },
-			health: wording.Down, headline: "API down. pay returned connection refused.",
+			health: wording.Down, headline: "API down. pay returned “connection refused”.",
 			detail: "connection refused", advice: "wait for the destination",
 		},
 		"RetryAfter": {
 			do:     func() error { return consumers.RetryAfter(time.Minute, errors.New("slow down")) },
-			health: wording.Slow, headline: "Retry requested. pay returned slow down.",
+			health: wording.Slow, headline: "Retry requested. pay returned “slow down”.",
 			detail: "slow down", advice: "wait for the destination",
 		},
 	} {
@@ -97,6 +108,86 @@ func TestHandlerFailures_ReadAsWhatTheyAre(t *testing.T) {
 	}
 }
 
+// rejectOrder places an order, whose charge a Go handler rejects with err.
+func (in incident) rejectOrder(order string, err error) {
+	in.write(order, "placed")
+	result := in.handlerOutage(gocall.Call{}, func() error { return consumers.Reject(err) })
+	result.Outage = false
+	in.finishCall(result)
+}
+
+func TestHandlerErrors_AreGroupedOnlyByCode(t *testing.T) {
+	t.Parallel()
+	in := newIncident(t)
+	const file = "{ destination: pay, on: [placed, changed], handler: go, on_rejected: park, %s }"
+	in.Apply(flowtest.Files{"consumers/pay.yaml": fmt.Sprintf(file, "timeout: 5s")})
+	for _, order := range []string{"a", "b", "c"} {
+		in.rejectOrder(order, fmt.Errorf("no account for order %s", order))
+		in.Wait(time.Second)
+	}
+	for _, order := range []string{"d", "e"} {
+		in.rejectOrder(order, fmt.Errorf("order %s: %w", order, consumers.WithCode("no_funds", errors.New("top up"))))
+	}
+
+	require.ElementsMatch(t, []string{
+		"3 Call rejected and still open. pay reported errors such as “no account for order a”.",
+		"2 Call rejected and still open. pay reported no_funds.",
+	}, in.problems())
+	require.Len(t, in.list(inspect.Filter{Error: "handler_error"}), 3)
+	require.Len(t, in.list(inspect.Filter{Error: "no_funds"}), 2)
+	require.Equal(t, "pay reported “no account for order b”", in.sagas("b")[0].Headline.Clause())
+
+	in.Apply(flowtest.Files{"consumers/pay.yaml": fmt.Sprintf(file, "redact: { body: [$.card] }")})
+	require.Equal(t, "pay rejected the request", in.sagas("b")[0].Headline.Clause())
+}
+
+func TestHandlerErrors_StartAHoldWhateverTheirMessages(t *testing.T) {
+	t.Parallel()
+	in := newIncident(t)
+	in.Apply(destinationFile("pay", "compensation_hold: { count: 3 }"))
+	in.rejectOrder("a", errors.New("no account for order a"))
+	in.rejectOrder("b", consumers.WithCode("no_funds", nil))
+	in.rejectOrder("c", errors.New("no account for order c"))
+	in.rejectOrder("d", errors.New("no account for order d"))
+
+	held := in.findings()[0]
+	require.Equal(t, inspect.DestinationHeld, held.Code)
+	require.Equal(t, "pay reported errors such as “no account for order d”", held.Headline.Clause())
+}
+
+func (in incident) health() wording.Health {
+	states, err := inspect.DestinationStates(in.Context(), in.StatusConfig)
+	require.NoError(in, err)
+	return states[0].Health
+}
+
+func TestHealth_OfAHandlerThatOnlyAsksForRetries(t *testing.T) {
+	t.Parallel()
+	in := newIncident(t)
+	in.write("a", "placed")
+	in.finishCall(in.handlerOutage(gocall.Call{}, func() error { return consumers.RetryAfter(time.Hour, failWith503()) }))
+	require.Equal(t, wording.Slow, in.health())
+
+	in.Wait(2 * time.Minute)
+	require.Equal(t, wording.Down, in.health())
+
+	in.Play("b", wording.Completed, event("placed", charge))
+	in.Wait(2 * time.Minute)
+	in.exec("UPDATE ebb.steps SET updated_at = statement_timestamp() WHERE outage") // its retry has failed too
+	require.Equal(t, wording.Up, in.health(), "only one order fails")
+}
+
+func TestHealth_IsDownDespiteAnEarlierRateLimit(t *testing.T) {
+	t.Parallel()
+	in := newIncident(t)
+	for i, status := range []int{429, 503} {
+		in.write(fmt.Sprint(i), "placed")
+		in.finishCall(saga.Result{Outcome: saga.OutcomeRetry, Code: saga.ReasonHTTPStatus, Status: status, RetryAfter: time.Hour, Outage: true})
+		in.Wait(time.Second)
+	}
+	require.Equal(t, wording.Down, in.health())
+}
+
 func TestHandlerFailures_OfARefund(t *testing.T) {
 	t.Parallel()
 	refuse := func() error { return consumers.Reject(errors.New("merchant balance too low")) }
@@ -105,7 +196,7 @@ func TestHandlerFailures_OfARefund(t *testing.T) {
 		sensitive bool
 		headline  string
 	}{
-		"rejection":             {undo: refuse, headline: "Refund blocked. pay reported merchant balance too low."},
+		"rejection":             {undo: refuse, headline: "Refund blocked. pay reported “merchant balance too low”."},
 		"rejection with redact": {undo: refuse, sensitive: true, headline: "Refund blocked. pay rejected the request."},
 		"panic":                 {undo: crash, headline: "Handler panicked. The Go handler pay has a bug."},
 	} {
@@ -137,7 +228,7 @@ func TestHandlerFailures_KeepTheirHeadlinesWhenMixed(t *testing.T) {
 	const (
 		timedOut = "Handler timed out. The Go handler pay did not finish in time."
 		panicked = "Handler panicked. The Go handler pay has a bug."
-		retrying = "Retrying. pay returned status 503."
+		retrying = "Retrying. pay returned “status 503”."
 	)
 	for _, tt := range []struct {
 		first, second func() error
@@ -164,6 +255,12 @@ func TestHandlerFailures_QuoteALookupThatTimesOutOrPanics(t *testing.T) {
 	t.Parallel()
 	report := reportAfterLookup(t, exhaustPool)
 	require.Contains(t, report, "the lookup fails with a timeout of the handler; timed out or canceled: acquire a connection")
+
+	report = reportAfterLookup(t, failWith503)
+	require.Contains(t, report, "the lookup fails with an error from the handler; status 503")
+
+	report = reportAfterLookup(t, failWithCode)
+	require.Contains(t, report, "the lookup fails with maintenance")
 
 	report = reportAfterLookup(t, crash)
 	require.Contains(t, report, "the lookup fails with a panic of the handler; ")

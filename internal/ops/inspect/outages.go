@@ -101,7 +101,7 @@ func (l lane) readOutage(ctx context.Context, db Database, words explain.Vocabul
 	if !unreadable && l.succeeded.After(o.Since) {
 		o.Since = l.succeeded
 	}
-	if o.RetryRequested && o.Failure.Status >= http.StatusInternalServerError {
+	if o.IsHandlerRetry() || o.RetryRequested && o.Failure.Status >= http.StatusInternalServerError {
 		isUp, err := l.worksForNewerCalls(ctx, db)
 		if err != nil {
 			return nil, err
@@ -136,11 +136,12 @@ func (l lane) readOutage(ctx context.Context, db Database, words explain.Vocabul
 const failingSteps = waitingSteps + " WHERE destination = $1 AND direction = $2 AND " + inOutage
 
 // oldestFailureSQL selects the step that has been failing for the longest time, and the outcome of its latest call.
-// It prefers an unreadable step, which the API's recovery would not help.
+// It prefers an unreadable step, which the API's recovery would not help. A 429 comes last, so that it cannot
+// hide that the other calls fail.
 const oldestFailureSQL = `SELECT began, reason_code, reason, failure_code, failure_status, failure_name, spec_version,
 	coalesce((SELECT outcome FROM ` + callsOfStep + ` ORDER BY epoch DESC, recorded_at DESC LIMIT 1), '')
 FROM (SELECT coalesce(first_attempt_at, created_at) AS began, * FROM ` + failingSteps + `
-	ORDER BY ` + isUnreadable + ` DESC, began LIMIT 1) t`
+	ORDER BY ` + isUnreadable + ` DESC, failure_status = 429, began LIMIT 1) t`
 
 func (l lane) readOldestFailure(ctx context.Context, db Database, words explain.Vocabulary) (*explain.Outage, error) {
 	rows, _ := db.Query(ctx, oldestFailureSQL, l.queue.Name, l.direction) // CollectOneRow returns the error

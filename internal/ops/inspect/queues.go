@@ -143,9 +143,10 @@ func earliest(known, t time.Time) time.Time {
 	return known
 }
 
-// heldStepsSQL counts the held steps of destination $1 by failure, most common first.
-const heldStepsSQL = `SELECT count(*), failure_code, failure_status, failure_name, min(spec_version), max(spec_version)
-FROM ebb.steps t WHERE t.destination = $1 AND ` + heldStep + ` GROUP BY 2, 3, 4 ORDER BY 1 DESC, 3, 4`
+// heldStepsSQL counts the held steps of destination $1 by failure, most common first. Where the name of a
+// failure is a quoted message, it selects an example.
+const heldStepsSQL = `SELECT count(*), failure_code, failure_status, max(failure_name), min(spec_version), max(spec_version)
+FROM ebb.steps t WHERE t.destination = $1 AND ` + heldStep + ` GROUP BY 2, 3, ` + unquotedNameSQL + ` ORDER BY 1 DESC, 3, 4`
 
 // addHeldSteps completes the hold of q, if it has one.
 func addHeldSteps(ctx context.Context, db Database, words explain.Vocabulary, q *explain.Queue) error {

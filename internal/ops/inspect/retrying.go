@@ -6,6 +6,7 @@ import (
 
 	"github.com/jackc/pgx/v5"
 
+	"github.com/ebbline/ebb/internal/parse/apierror"
 	"github.com/ebbline/ebb/internal/saga"
 	"github.com/ebbline/ebb/internal/store/sagastore"
 	"github.com/ebbline/ebb/internal/wording"
@@ -51,7 +52,8 @@ const lookupErrorSQL = `CASE WHEN (t.state = 'RESOLVING' OR t.looking_up) AND t.
 		WHEN c.status >= 300 THEN c.status::text
 		WHEN c.status = 0 AND t.reason_code = '` + string(saga.ReasonUnmatched) + `' THEN 'a connection error or a timeout'
 		WHEN t.reason_code = '` + string(saga.ReasonHandlerError) + `' THEN
-			CASE WHEN t.reason_arg = '' OR ` + predatesRedactionSQL + ` THEN 'an error from the handler' ELSE t.reason_arg END
+			CASE WHEN t.reason_arg = '' OR starts_with(t.reason_arg, '` + apierror.OpeningQuote + `') OR ` + predatesRedactionSQL + `
+			THEN 'an error from the handler' ELSE t.reason_arg END
 		WHEN t.reason_code = '` + string(saga.ReasonHandlerTimeout) + `' THEN 'a timeout of the handler'
 		WHEN t.reason_code = '` + string(saga.ReasonHandlerPanicked) + `' THEN 'a panic of the handler'
 		WHEN t.reason_code = '` + string(saga.ReasonResponseTooLarge) + `' THEN 'a response that exceeds a limit of Ebb'

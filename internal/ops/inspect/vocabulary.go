@@ -8,6 +8,7 @@ import (
 	"github.com/ebbline/ebb/internal/destinations/config"
 	"github.com/ebbline/ebb/internal/destinations/render"
 	"github.com/ebbline/ebb/internal/ops/explain"
+	"github.com/ebbline/ebb/internal/parse/apierror"
 	"github.com/ebbline/ebb/internal/saga"
 	"github.com/ebbline/ebb/internal/store/sagastore"
 	"github.com/ebbline/ebb/internal/wording"
@@ -83,9 +84,11 @@ const predatesRedactionSQL = "t.spec_version < ((SELECT @redacts_since::text::js
 
 // The values by which a step t is grouped and filtered.
 const (
-	failureNameSQL = `CASE WHEN (t.failure_status <> 0 OR t.failure_code IN
+	// unquotedNameSQL omits the message of a handler's error, which may differ for every order.
+	unquotedNameSQL = `CASE WHEN starts_with(t.failure_name, '` + apierror.OpeningQuote + `') THEN '' ELSE t.failure_name END`
+	failureNameSQL  = `CASE WHEN (t.failure_status <> 0 OR t.failure_code IN
 		('` + string(saga.ReasonHandlerError) + `', '` + string(saga.ReasonAbortFailed) + `'))
-	AND ` + predatesRedactionSQL + ` THEN '` + render.Mask + `' ELSE t.failure_name END`
+	AND ` + predatesRedactionSQL + ` THEN '` + render.Mask + `' ELSE ` + unquotedNameSQL + ` END`
 	errorSQL = `CASE WHEN t.failure_status <> 0 THEN rtrim(t.failure_status::text || ' ' || ` + failureNameSQL + `)
 	ELSE coalesce(nullif(` + failureNameSQL + `, ''), nullif(t.failure_code, ''), '` + explain.NoError + `') END`
 	codeSQL = `CASE WHEN t.conflict = 'open' THEN '` + string(explain.CodeConflict) + `'

@@ -3,6 +3,9 @@
 // Steps are grouped by that name and headlines show it, so it must be the same for every order with the
 // same problem, and must not disclose personal data. Text that quotes a value of the order is never a name.
 // Nor is text that looks like it has a value from elsewhere, such as an ID that the API has generated.
+//
+// The error of a Go handler has a name only if the handler gives it a code. Ebb does not search a message for one. It
+// quotes the message, and groups all errors without a code together.
 package apierror
 
 import (

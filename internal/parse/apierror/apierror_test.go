@@ -64,52 +64,24 @@ func TestInResponse_NeverQuotesTheOrder(t *testing.T) {
 	}
 }
 
-func TestInMessage(t *testing.T) {
+func TestOfHandler(t *testing.T) {
 	t.Parallel()
-	const reason = "merchant balance too low"
-	for text, want := range map[string]string{
-		"rejected: charge order 7: card declined":        "card declined",
-		"charge order 7: StatusCode: 503, RequestID: 81": "status 503",
-		"could not create a charge: HTTP 503":            "status 503",
-		"order 503 has the status 5030":                  "order … has the status …",
-		"rejected: order 7 was declined":                 "order … was declined",
-		"refund order 7: E12":                            "",
-		"":                                               "",
-
-		"insufficient funds: code 51":                                "insufficient funds",
-		"could not refund charge ch_1: insufficient funds (code 51)": "insufficient funds",
-
-		"refund ch_1: 409 " + reason:                       reason,
-		reason + ": need 12.50, have 3.10":                 reason,
-		reason + " (request req_81)":                       reason,
-		reason + ` for "shop one", by 9.40.`:               reason + " for … by …",
-		reason + "\ntop up at https://psp.example":         reason,
-		"refund failed:\n\t" + reason + "\n":               reason,
-		"POST /refunds: status 409: " + reason + " (r1)":   reason,
-		"POST /refunds: status 409: " + reason + " for r1": "status 409 " + reason + " for …",
-		reason + strings.Repeat(" and so on", 100):         reason + strings.Repeat(" and so on", 5) + " and …",
-
-		`refund ch_1: 409 {"error":{"code":"no_funds","message":"Top up"}}`: "no_funds",
-		"refund: {\n  \"error\": \"" + reason + "\"\n} (attempt 2)":         reason,
-		`{"status":503,"request_id":"req_81"}`:                              "status 503",
-		reason + `: {"need":12.50}`:                                         reason,
+	input := []byte(`{"name":"Zelda Li"}`)
+	for _, tt := range []struct{ code, message, want string }{
+		{"card_declined", "order 7: declined", "card_declined"},
+		{"503", "", "503"},
+		{"", "bank answered 503 down", "“bank answered 503 down”"},
+		{"", "refund failed:\n\tno funds\n", "“refund failed: no funds”"},
+		{"", strings.Repeat("é", 500), "“" + strings.Repeat("é", 120) + "…”"},
+		{"", " ", ""},
+		{"order 7 was declined", "declined", "“declined”"},
+		{"“declined”", "", ""},
+		{"req-5f3a9c1e77", "", ""},
+		{"4242424242424242", "", ""},
+		{"Zelda", "", ""},
 	} {
-		require.Equal(t, want, apierror.InMessage(text), text)
-	}
-}
-
-func TestInMessage_NeverQuotesTheOrder(t *testing.T) {
-	t.Parallel()
-	input := []byte(`{"names":["Zelda Li","山田太郎"],"street":"Baker Street 12","currency":"EUR"}`)
-	for text, want := range map[string]string{
-		"rejected: Zelda is unknown":           "",
-		"no account for zelda li at this bank": "no account for … at this bank",
-		"no depot near baker street 12":        "no depot near …",
-		"balance too low to refund 12.50 EUR":  "balance too low to refund …",
-		"no account for kim@example.com":       "no account for …",
-		"the carrier says 荷受人山田太郎が見つかりません":     "",
-		`409 {"message":"Zelda has moved"}`:    "",
-	} {
-		require.Equal(t, want, apierror.InMessage(text, input), text)
+		got := apierror.OfHandler(tt.code, tt.message, input)
+		require.Equal(t, tt.want, got)
+		require.Equal(t, got != "" && got != tt.code, apierror.IsQuote(got), got)
 	}
 }
