@@ -85,7 +85,7 @@ func TestLive_StopsForRemovedUser(t *testing.T) {
 	b.waitText("#stale", "You are signed out")
 	b.waitGone("#live *")
 
-	// Behind a proxy, the browser shows the sign-in page instead of a password prompt.
+	// Behind a proxy, the sign-in page does not ask for a token.
 	users := "users: [{ name: second, role: viewer }]\nproxy: { header: X-User, from: [192.0.2.1/32] }\n"
 	require.NoError(t, os.WriteFile(file, []byte(users), 0o600))
 	b.open("/")

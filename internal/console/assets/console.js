@@ -79,6 +79,13 @@
   });
   addEventListener("pageshow", showPicked); // the browser restores checkboxes when the user goes back
 
+  // Back may restore a page from memory after its user has signed out, so the server must decide again.
+  addEventListener("pageshow", (e) => {
+    if (!e.persisted || !document.querySelector(".user button")) return;
+    document.body.replaceChildren();
+    location.reload();
+  });
+
   function enhance(within) {
     localTimes(within);
     copyButtons(within);
@@ -169,7 +176,7 @@
   const identify = (e) => e.id || [e.tagName, e.className, e.getAttribute("href") ?? e.closest("[id]")?.id].join(" ");
   const matching = (identity) => [...live.querySelectorAll("a, button, input, summary, [tabindex]")].filter((e) => identify(e) === identity);
 
-  const scrollers = () => [...live.querySelectorAll(".scroll, .flow, .tabs")];
+  const scrollers = () => [...live.querySelectorAll(".scroll, .flow")];
 
   // Updates the links in place, which keeps the focus, unless their number has changed.
   function showNavigation(next) {

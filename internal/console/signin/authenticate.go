@@ -28,7 +28,7 @@ func (g *Gate) authenticate(r *http.Request, u *users) (User, error) {
 	if r.Header.Get("Authorization") != "" {
 		return g.tokenUser(r, u)
 	}
-	if _, err := r.Cookie(sessionCookie); err == nil && u.OpenID != nil {
+	if _, err := r.Cookie(sessionCookie); err == nil && g.Revocations != nil {
 		return g.sessionUser(r, u)
 	}
 	return User{}, errUnauthenticated
@@ -55,24 +55,6 @@ func (g *Gate) tokenUser(r *http.Request, u *users) (User, error) {
 	return User{}, errUnauthenticated
 }
 
-func (g *Gate) sessionUser(r *http.Request, u *users) (User, error) {
-	s, ok := u.OpenID.session(r)
-	if !ok {
-		g.logFailure(r, "session", "", "invalid or expired session")
-		return User{}, errUnauthenticated
-	}
-	switch revoked, err := g.Revocations.IsRevoked(r.Context(), s.ID); {
-	case err != nil:
-		return User{}, fmt.Errorf("check session: %w", err)
-	case revoked:
-		g.logFailure(r, "session", s.Subject, "revoked session")
-		return User{}, errUnauthenticated
-	}
-	user := u.named(s.Subject, s.Groups)
-	user.Session = true
-	return g.identified(r, "session", user), nil
-}
-
 // identified returns the authenticated user, logging a failure if the user has no role.
 func (g *Gate) identified(r *http.Request, method string, user User) User {
 	if user.Role == NoRole {
@@ -84,41 +66,4 @@ func (g *Gate) identified(r *http.Request, method string, user User) User {
 // logFailure logs a failed sign-in. It omits the URL and the headers, which may contain secrets.
 func (g *Gate) logFailure(r *http.Request, method, user, reason string) {
 	g.Logger.WarnContext(r.Context(), "sign-in failed", "method", method, "user", user, "remote", r.RemoteAddr, "reason", reason)
-}
-
-// serveOpenID handles the sign-in callback and sign-out, and reports whether r was one of them.
-func (g *Gate) serveOpenID(w http.ResponseWriter, r *http.Request, u *users) bool {
-	switch r.Method + r.URL.Path {
-	case "GET/signin":
-		if err := u.OpenID.finish(w, r, u); err != nil {
-			g.logFailure(r, "openid", "", err.Error())
-			respond(w, r, http.StatusForbidden, message{Title: "Sign-in failed", Text: "You are not signed in: " + err.Error() + "."})
-		}
-	case "POST/signout":
-		g.signOut(w, r, u.OpenID)
-	default:
-		return false
-	}
-	return true
-}
-
-func (g *Gate) signOut(w http.ResponseWriter, r *http.Request, o *openID) {
-	if err := http.NewCrossOriginProtection().Check(r); err != nil {
-		g.Logger.WarnContext(r.Context(), "request denied", "remote", r.RemoteAddr, "path", r.URL.Path, "reason", err)
-		respond(w, r, http.StatusForbidden, message{
-			Title: "Sign-out failed", Text: "The request came from another site, so it was rejected.", Action: "Back to Ebb",
-		})
-		return
-	}
-	if s, ok := o.session(r); ok {
-		if err := g.Revocations.Revoke(r.Context(), s.ID); err != nil {
-			g.Logger.ErrorContext(r.Context(), "failed to revoke session", "user", s.Subject, "error", err)
-			respond(w, r, http.StatusServiceUnavailable, message{
-				Title: "Sign-out failed", Text: "The database is unavailable, so you are still signed in. Try again.", Action: "Back to Ebb",
-			})
-			return
-		}
-	}
-	o.setCookie(w, sessionCookie, "", -1)
-	respond(w, r, http.StatusOK, message{Title: "You have signed out", Text: "You may still be signed in at your identity provider."})
 }

@@ -19,7 +19,7 @@ type Config struct {
 	UsersFile string
 	// AnonymousName is the user name assigned to all requests when there is no users file.
 	AnonymousName string
-	// Revocations is required for OpenID Connect: without it, sessions are not accepted, because they
+	// Revocations is required for sessions. Without it, they are not accepted, because they
 	// may have been signed out. It may be set after NewGate, before the first request.
 	Revocations Revocations
 	// Logger is required.
@@ -122,21 +122,21 @@ func (g *Gate) Handler(next http.Handler) http.Handler {
 			withoutSessions.OpenID = nil
 			u = &withoutSessions
 		}
-		if u.OpenID != nil && g.serveOpenID(w, r, u) {
+		if g.Revocations != nil && g.serveSession(w, r, u) {
 			return
 		}
 		switch user, err := g.authenticate(r, u); {
 		case err == nil:
 			next.ServeHTTP(w, r.WithContext(WithUser(r.Context(), user)))
 		case errors.Is(err, errShortToken):
-			u.setChallengeHeader(w, r)
+			g.setChallengeHeader(w, r, u)
 			respond(w, r, http.StatusUnauthorized, message{
 				Title: "Sign in to continue",
 				Text: fmt.Sprintf("You are not signed in, because a token must have at least %d characters. Generate one with `%s`.",
 					minSecretLength, generateSecret),
 			})
 		case errors.Is(err, errUnauthenticated):
-			u.challenge(w, r, g.Logger)
+			g.challenge(w, r, u)
 		default:
 			g.Logger.WarnContext(r.Context(), "failed to authenticate request", "error", err)
 			respond(w, r, http.StatusServiceUnavailable, message{
@@ -153,9 +153,16 @@ const PollHeader = "Ebb-Poll"
 
 // challenge responds with an authentication challenge. Browser page loads are sent to the identity
 // provider, if one is configured.
-func (u *users) challenge(w http.ResponseWriter, r *http.Request, log *slog.Logger) {
-	u.setChallengeHeader(w, r)
-	if u.OpenID == nil || r.Method != http.MethodGet || !strings.Contains(r.Header.Get("Accept"), "text/html") {
+func (g *Gate) challenge(w http.ResponseWriter, r *http.Request, u *users) {
+	g.setChallengeHeader(w, r, u)
+	isPageLoad := r.Method == http.MethodGet && strings.Contains(r.Header.Get("Accept"), "text/html")
+	if isPageLoad && u.asksForToken() && g.Revocations != nil {
+		respond(w, r, http.StatusUnauthorized, message{
+			Title: "Sign in to continue", Text: "You are not signed in.", Link: localPath(r.URL.RequestURI()), AsksForToken: true,
+		})
+		return
+	}
+	if !isPageLoad || u.OpenID == nil {
 		respond(w, r, http.StatusUnauthorized, message{
 			Title: "Sign in to continue", Text: "You are not signed in, so nothing was changed. Sign in and try again.",
 		})
@@ -163,7 +170,7 @@ func (u *users) challenge(w http.ResponseWriter, r *http.Request, log *slog.Logg
 	}
 	provider, err := u.OpenID.start(w, r)
 	if err != nil {
-		log.Error("failed to reach identity provider", "error", err)
+		g.Logger.Error("failed to reach identity provider", "error", err)
 		respond(w, r, http.StatusServiceUnavailable, message{
 			Title: "Temporarily unavailable", Text: "The identity provider is unavailable. Try again.", Action: "Try again",
 		})
@@ -175,9 +182,11 @@ func (u *users) challenge(w http.ResponseWriter, r *http.Request, log *slog.Logg
 	respond(w, r, http.StatusUnauthorized, message{Title: "Sign in to continue", Text: "You are not signed in.", Link: provider})
 }
 
-func (u *users) setChallengeHeader(w http.ResponseWriter, r *http.Request) {
-	if u.OpenID == nil && u.Proxy == nil && r.Header.Get(PollHeader) == "" {
-		w.Header().Set("WWW-Authenticate", `Basic realm="Ebb", charset="UTF-8"`) // triggers the browser's password prompt
+// setChallengeHeader makes a browser ask for the token only if the gate has no sessions. The browser
+// then keeps the token and resends it, so its user cannot sign out.
+func (g *Gate) setChallengeHeader(w http.ResponseWriter, r *http.Request, u *users) {
+	if g.Revocations == nil && u.asksForToken() && r.Header.Get(PollHeader) == "" {
+		w.Header().Set("WWW-Authenticate", `Basic realm="Ebb", charset="UTF-8"`)
 	} else {
 		w.Header().Set("WWW-Authenticate", `Bearer realm="Ebb"`)
 	}

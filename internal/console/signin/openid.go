@@ -29,15 +29,8 @@ const (
 	signInTTL  = 10 * time.Minute
 )
 
-// maxClockSkew is how far the clock of the replica that issued a cookie may be ahead of this one's.
-const maxClockSkew = time.Minute
-
-// Cookie names. The sign-in cookie is suffixed with the state parameter so that several pages can
-// sign in concurrently.
-const (
-	sessionCookie = "ebb-session"
-	signInCookie  = "ebb-signin-"
-)
+// signInCookie is suffixed with the state parameter so that several pages can sign in concurrently.
+const signInCookie = "ebb-signin-"
 
 // openID authenticates users with OpenID Connect. Sessions are signed cookies, so only revocations
 // are stored.
@@ -140,8 +133,7 @@ func (o *openID) start(w http.ResponseWriter, r *http.Request) (string, error) {
 	if err != nil {
 		return "", err
 	}
-	// Keep a single leading slash, because browsers treat //host as another site.
-	f := flow{Nonce: rand.Text(), Verifier: oauth2.GenerateVerifier(), To: "/" + strings.TrimLeft(r.URL.RequestURI(), `/\`)}
+	f := flow{Nonce: rand.Text(), Verifier: oauth2.GenerateVerifier(), To: localPath(r.URL.RequestURI())}
 	state := rand.Text()
 	err = o.setSignedCookie(w, signInCookie+state, signInTTL, f)
 	return config.AuthCodeURL(state, oidc.Nonce(f.Nonce), oauth2.S256ChallengeOption(f.Verifier)), err
@@ -280,7 +272,7 @@ func (o *openID) setSignedCookie(w http.ResponseWriter, name string, ttl time.Du
 }
 
 // readSignedCookie reads the content of a signed cookie, and reports whether it is valid and no
-// older than ttl. A cookie states only when it was issued, so it cannot extend its own life.
+// older than ttl.
 func (o *openID) readSignedCookie(r *http.Request, name string, ttl time.Duration, content any) bool {
 	cookie, err := r.Cookie(name)
 	if err != nil {
@@ -294,16 +286,9 @@ func (o *openID) readSignedCookie(r *http.Request, name string, ttl time.Duratio
 	if err := token.Claims(o.key, &claims, content); err != nil {
 		return false
 	}
-	if claims.IssuedAt == nil || !claims.Audience.Contains(name) {
-		return false
-	}
-	age := time.Since(claims.IssuedAt.Time())
-	return -maxClockSkew <= age && age <= ttl
+	return claims.Audience.Contains(name) && isFresh(claims.IssuedAt, ttl)
 }
 
 func (o *openID) setCookie(w http.ResponseWriter, name, value string, seconds int) {
-	http.SetCookie(w, &http.Cookie{
-		Name: name, Value: value, MaxAge: seconds, Path: "/",
-		HttpOnly: true, SameSite: http.SameSiteLaxMode, Secure: strings.HasPrefix(o.URL, "https:"),
-	})
+	setCookie(w, name, value, seconds, strings.HasPrefix(o.URL, "https:"))
 }

@@ -36,6 +36,8 @@ type message struct {
 	Title, Text string
 	// Action and Link are the text and target of the page's button. They default to "Sign in" and "/".
 	Action, Link string
+	// AsksForToken replaces the button with the sign-in form, which then leads to Link.
+	AsksForToken bool
 }
 
 // IsForm reports whether a request has come from the form of a page, and must therefore be answered with a page.

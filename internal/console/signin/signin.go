@@ -1,7 +1,8 @@
 // Package signin provides authentication and authorization for HTTP handlers.
 //
 // A Gate loads the users file and authenticates each request by a trusted proxy header, a token, or
-// an OpenID Connect session. Handlers behind it call Require to check the user's role.
+// a session, which a person starts with OpenID Connect or by entering a token. Handlers behind it
+// call Require to check the user's role.
 package signin
 
 import (
@@ -64,7 +65,7 @@ type User struct {
 	Sources []string
 	// Anonymous reports whether there is no users file, in which case all clients share this user.
 	Anonymous bool
-	// Session reports whether the user signed in with OpenID Connect and can therefore sign out.
+	// Session reports whether the user has a session cookie and can therefore sign out.
 	Session bool
 }
 

@@ -138,9 +138,11 @@ func (e *entry) parse(field string) error {
 	)
 }
 
-func (e *entry) hasToken(token string) bool {
+func (e *entry) hasToken(token string) bool { return slices.Equal(hashToken(token), e.token) }
+
+func hashToken(token string) []byte {
 	sum := sha256.Sum256([]byte(token))
-	return slices.Equal(sum[:], e.token)
+	return sum[:]
 }
 
 func (p *proxy) parse() error {
@@ -173,9 +175,9 @@ func (p *proxy) user(r *http.Request) string {
 
 // byToken looks up a user by token. It always compares every hash to avoid a timing side channel.
 func (u *users) byToken(token string) (found User, ok bool) {
-	sum := sha256.Sum256([]byte(token))
+	sum := hashToken(token)
 	for _, e := range u.Users {
-		if subtle.ConstantTimeCompare(sum[:], e.token) == 1 {
+		if subtle.ConstantTimeCompare(sum, e.token) == 1 {
 			found = User{Name: e.Name, Role: e.role, Destinations: e.Destinations, Sources: e.Sources}
 			ok = true
 		}
