@@ -8,6 +8,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/ebbline/ebb/internal/console/manual"
 	"github.com/ebbline/ebb/internal/console/signin"
 	"github.com/ebbline/ebb/internal/ops/explain"
 	"github.com/ebbline/ebb/internal/ops/inspect"
@@ -59,6 +60,7 @@ func (f layoutData) Navigation() [][]link {
 		{Path: "/operations", Text: "Operations", Icon: "layers"},
 		{Path: "/deadletters", Text: "Dead letters", Icon: "mail", Tallied: true, Tally: f.Sidebar.DeadLetters},
 		{Path: "/audit", Text: "Audit log", Icon: "log"},
+		{Path: manual.Path, Text: "Manual", Icon: "book"},
 	}
 	for i := range system {
 		system[i].Current = strings.HasPrefix(f.Path, system[i].Path)

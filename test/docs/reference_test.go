@@ -16,9 +16,8 @@ import (
 )
 
 var (
-	yamlBlock    = regexp.MustCompile("(?s)```yaml\n(.*?)```")
-	mermaidBlock = regexp.MustCompile("(?s)```mermaid\n(.*?)```")
-	topLevelKey  = regexp.MustCompile(`^(\w+):`)
+	yamlBlock   = regexp.MustCompile("(?s)```yaml\n(.*?)```")
+	topLevelKey = regexp.MustCompile(`^(\w+):`)
 )
 
 // minimalSource completes the excerpts of source files.
@@ -85,21 +84,13 @@ func stateNames[S interface {
 	}
 }
 
-// A node's ID is the code of its state, and its label is the first cell of that state's table row.
-func TestStates_AreDrawnAndListed(t *testing.T) {
+func TestStates_AreListedWithTheirNextStates(t *testing.T) {
 	t.Parallel()
-	const name = "docs/reference/states.md"
-	page := read(t, name)
-	diagrams := mermaidBlock.FindAllStringSubmatch(page, 2)
-	require.Len(t, diagrams, 2)
-	node := regexp.MustCompile(`\b([A-Z_]+)\(\[?([^\])]+)`)
-	sagaStates := append(stateNames(saga.ParseState), saga.PartiallyCompleted, saga.PartiallyCompensated)
-	for i, states := range [][]string{sagaStates, stateNames(saga.ParseStepState)} {
-		var drawn []string
-		for _, m := range node.FindAllStringSubmatch(diagrams[i][1], -1) {
-			drawn = append(drawn, m[1])
-			requireContains(t, name, page, "| "+strings.ReplaceAll(m[2], "<br>", " ")+" | `"+m[1]+"` |")
-		}
-		require.ElementsMatch(t, states, drawn)
+	row := regexp.MustCompile("(?m)^\\| [^|]+ \\| `([A-Z_]+)` \\| [^|]+ \\| [^|]+ \\|$")
+	var listed []string
+	for _, m := range row.FindAllStringSubmatch(read(t, "docs/reference/states.md"), -1) {
+		listed = append(listed, m[1])
 	}
+	reported := []string{saga.PartiallyCompleted, saga.PartiallyCompensated}
+	require.ElementsMatch(t, slices.Concat(stateNames(saga.ParseState), reported, stateNames(saga.ParseStepState)), listed)
 }
