@@ -13,9 +13,6 @@ import (
 // adapt converts a typed handler to one that takes and returns JSON.
 func adapt[In, Out any](h Handler[In, Out]) gocall.Handler {
 	adapted := gocall.Handler{In: reflect.TypeFor[In](), Out: reflect.TypeFor[Out](), Do: adaptDo(h)}
-	if undoer, ok := h.(Undoer[In, Out]); ok {
-		adapted.Undo = adaptUndo(undoer.Undo)
-	}
 	if finder, ok := h.(Finder[In, Out]); ok {
 		adapted.Find = adaptFind(finder)
 	}
@@ -25,15 +22,7 @@ func adapt[In, Out any](h Handler[In, Out]) gocall.Handler {
 	if aborter, ok := h.(Aborter[In, Out]); ok {
 		adapted.Abort = adaptAbort(aborter)
 	}
-	if finder, ok := h.(UndoFinder[In, Out]); ok {
-		adapted.FindUndo = adaptUndo(finder.FindUndo)
-	}
-	if poller, ok := h.(UndoPoller[In, Out]); ok {
-		adapted.PollUndo = adaptPollUndo(poller)
-	}
-	if undoer, ok := h.(KeyUndoer[In]); ok {
-		adapted.UndoByKey = adaptUndo(func(ctx context.Context, call Call[In], _ Out) error { return undoer.UndoByKey(ctx, call) })
-	}
+	adaptUndos(&adapted, h)
 	return adapted
 }
 
@@ -81,48 +70,19 @@ func adaptAbort[In, Out any](h Aborter[In, Out]) gocall.Func {
 	}
 }
 
-// adaptUndo adapts a method with the signature of Undo.
-func adaptUndo[In, Out any](method func(context.Context, Call[In], Out) error) gocall.Func {
-	return func(ctx context.Context, c gocall.Call) ([]byte, error) {
-		call, output, err := decodeUndoCall[In, Out](c)
-		if err != nil {
-			return nil, err
-		}
-		return encodePendingUndo(method(ctx, call, output))
-	}
-}
-
-func adaptPollUndo[In, Out any](h UndoPoller[In, Out]) gocall.Func {
-	return func(ctx context.Context, c gocall.Call) ([]byte, error) {
-		call, output, err := decodeUndoCall[In, Out](c)
-		if err != nil {
-			return nil, err
-		}
-		pending, err := decodePending[gocall.PendingUndo](c)
-		if err != nil {
-			return nil, err
-		}
-		return nil, h.PollUndo(ctx, call, output, pending.ID)
-	}
-}
-
 // checkHandler reports the mistakes in a handler's declaration that compile, but would be ignored silently.
 func checkHandler[In, Out any](h Handler[In, Out]) error {
 	return errors.Join(
-		checkFields[In](),
-		checkFields[Out](),
-		checkMethod[Undoer[In, Out]](h),
+		checkFields(reflect.TypeFor[In]()),
+		checkFields(reflect.TypeFor[Out]()),
 		checkMethod[Finder[In, Out]](h),
 		checkMethod[Poller[In, Out]](h),
 		checkMethod[Aborter[In, Out]](h),
-		checkMethod[UndoFinder[In, Out]](h),
-		checkMethod[UndoPoller[In, Out]](h),
-		checkMethod[KeyUndoer[In]](h),
+		undoMethodsOf(h).check(),
 	)
 }
 
-func checkFields[T any]() error {
-	t := reflect.TypeFor[T]()
+func checkFields(t reflect.Type) error {
 	if gocall.HasOnlyHiddenFields(t) {
 		return fmt.Errorf("%s has no exported fields", t)
 	}

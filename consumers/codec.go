@@ -3,7 +3,6 @@ package consumers
 import (
 	"bytes"
 	"encoding/json"
-	"errors"
 	"fmt"
 	"reflect"
 
@@ -158,13 +157,4 @@ func encodeFound[Out any](output Out, result error) ([]byte, error) {
 		return nil, errEmptyOutput
 	}
 	return data, err
-}
-
-// encodePendingUndo adds an output to the result of Undo or FindUndo if it is pending.
-func encodePendingUndo(result error) ([]byte, error) {
-	if gocall.OutcomeOf(result) != saga.OutcomePending {
-		return nil, result
-	}
-	pending, _ := errors.AsType[*gocall.Error](result)
-	return encodeOutput(gocall.PendingUndo{ID: pending.UndoID}, result)
 }

@@ -97,6 +97,25 @@
 // Turn off an SDK's own retries. Otherwise, its last error can hide an earlier attempt that took
 // effect.
 //
+// # The output of an undo
+//
+// Only the handler knows how much an undo has moved. After a partial return, that is less than the charge. To
+// record it, return an output from Undo:
+//
+//	type Refund struct {
+//		ID    string `json:"id"`
+//		Cents int64  `json:"cents"`
+//	}
+//
+//	func (p Payments) Undo(ctx context.Context, call consumers.Call[Order], c Charge) (Refund, error)
+//
+// Ebb stores and masks it like the output of Do, unless it is empty. The order's page and `ebb why` show it, the
+// search finds its values, and outcomes carry it as results.*.undo.response. Without one, Ebb shows no amount for
+// the undo.
+//
+// FindUndo, PollUndo and UndoByKey must return the same type. As with Find and Poll, an empty output from FindUndo
+// or PollUndo is an error. An idempotent Undo must return the same output when it is repeated.
+//
 // # Pending results
 //
 // If the external system answers later, return an output that identifies the work, with

@@ -15,8 +15,9 @@ var ErrNotFound error = &gocall.Error{Outcome: saga.OutcomeNotFound, Summary: "n
 // It learns the result from a [Poller] or a callback, or else from a [Finder].
 var ErrPending error = &gocall.Error{Outcome: saga.OutcomePending, Summary: "pending"}
 
-// PendingUndo is the [ErrPending] of Undo, which has no output. id identifies the unfinished work, such as a
-// refund. [UndoPoller] receives it, and undo.callback.id reads it as response.id. The result wraps ErrPending.
+// PendingUndo is the [ErrPending] of Undo. id identifies the unfinished work, such as a refund. [UndoPoller] receives
+// it, and undo.callback.id reads it as response.id. Ebb stores only that ID until the undo succeeds. The result wraps
+// ErrPending.
 func PendingUndo(id string) error {
 	return &gocall.Error{Outcome: saga.OutcomePending, Summary: "pending", UndoID: id, Err: ErrPending}
 }

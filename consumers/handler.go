@@ -13,6 +13,12 @@ type Handler[In, Out any] interface {
 
 // Undoer is the interface of a [Handler] whose step can be undone. It is required unless the destination file
 // has "undo: none" or "undo: {by_key: true}".
+//
+// Undo may also return an output of any type before its error, such as the ID and the amount of a refund:
+//
+//	Undo(ctx context.Context, call Call[In], output Out) (Refund, error)
+//
+// FindUndo, PollUndo and UndoByKey must then return that type too. [Add] accepts both forms of these methods.
 type Undoer[In, Out any] interface {
 	// Undo reverses a successful Do. It receives the original input and the unmasked output, and is
 	// never called if the output is unknown or a nil pointer. If the result will be known only later, it
@@ -66,8 +72,8 @@ type UndoFinder[In, Out any] interface {
 // declare it with "undo: {poll: true}".
 type UndoPoller[In, Out any] interface {
 	// PollUndo reports how the Undo that returned PendingUndo(id) has ended. It returns nil, a [Reject] error
-	// or [ErrPending]. It is repeated after any other error, and must not have side effects. id is empty if
-	// Undo returned ErrPending itself.
+	// or [ErrPending]. It is repeated after any other error, and must not have side effects. If Undo returned
+	// ErrPending itself, id is the field "id" of its output, or empty.
 	PollUndo(ctx context.Context, call Call[In], output Out, id string) error
 }
 

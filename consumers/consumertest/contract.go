@@ -44,7 +44,7 @@ type Contract struct {
 //   - idempotent: a second Do with the same key has no effect, and returns the same output. With find and without
 //     same_response, it may be rejected instead. The same holds for Undo, unless undo.idempotent is false.
 //   - find: Find returns ErrNotFound before Do and for another key, and the result of Do afterward. It has no effect.
-//     With undo.find, FindUndo must likewise tell whether Undo has run.
+//     With undo.find, FindUndo must likewise tell whether Undo has run, and return its output if it has one.
 //   - poll: Poll reports the success of a pending call. With Complete, it reports ErrPending before that.
 //   - undo.by_key: UndoByKey succeeds without a Do, and a Do that arrives later has no effect.
 //

@@ -197,3 +197,29 @@ func TestCheckContract_OptionalUndoMethods(t *testing.T) {
 	require.ErrorContains(t, check(findsCharges{p}, p.bank, "undo: { find: true }"), "FindUndo returned nil before Undo")
 	require.ErrorContains(t, check(allowsLateDo{p}, p.bank, "undo: { by_key: true }"), "a Do that arrived after UndoByKey")
 }
+
+type Refund struct {
+	Cents int `json:"cents"`
+}
+
+// reportsRefunds returns the amount of a refund. If it is forgetful, a repeated Undo returns no output.
+type reportsRefunds struct {
+	Payments
+	forgetful bool
+}
+
+func (r reportsRefunds) Undo(ctx context.Context, c call, charge Charge) (Refund, error) {
+	if r.forgetful && r.bank.refunded[c.IdempotencyKey] {
+		return Refund{}, nil
+	}
+	return Refund{Cents: c.Input.Cents}, r.Payments.Undo(ctx, c, charge)
+}
+
+func TestCheckContract_ComparesTheOutputsOfUndo(t *testing.T) {
+	t.Parallel()
+	p := Payments{NewBank()}
+	require.NoError(t, consumertest.CheckContract(t.Context(), contractOf(t, p.bank, reportsRefunds{Payments: p}, "")))
+
+	err := consumertest.CheckContract(t.Context(), contractOf(t, p.bank, reportsRefunds{Payments: p, forgetful: true}, ""))
+	require.ErrorContains(t, err, `a second call with the same key returned nil, want {"cents":`)
+}

@@ -16,6 +16,12 @@ type payment struct {
 	ID string `json:"id"`
 }
 
+// A refund is the output of Undo. Ebb shows it with the trip, and sends it in the outcome.
+type refund struct {
+	ID    string `json:"id"`
+	Cents int64  `json:"cents"`
+}
+
 type paymentHandler struct{ api *sandbox }
 
 func (h paymentHandler) Do(ctx context.Context, call consumers.Call[charge]) (payment, error) {
@@ -38,8 +44,9 @@ func (h paymentHandler) Abort(ctx context.Context, _ consumers.Call[charge], pen
 	return h.api.Expire(ctx, pending.ID)
 }
 
-func (h paymentHandler) Undo(ctx context.Context, call consumers.Call[charge], paid payment) error {
-	return h.api.Refund(ctx, call.IdempotencyKey, paid.ID)
+func (h paymentHandler) Undo(ctx context.Context, call consumers.Call[charge], paid payment) (refund, error) {
+	id, cents, err := h.api.Refund(ctx, call.IdempotencyKey, paid.ID)
+	return refund{ID: id, Cents: cents}, err
 }
 
 func resultOf(got record) (payment, error) {

@@ -31,6 +31,8 @@ type record struct {
 	ID     string
 	Status status
 	Detail string
+	// Cents is the amount of a payment.
+	Cents int64
 	// Key is the idempotency key or reference of the request, and CancelKey that of its cancellation.
 	Key, CancelKey string
 }
@@ -99,7 +101,7 @@ func (s *sandbox) Charge(_ context.Context, key, card string, cents int64) (reco
 	if cents <= 0 {
 		return record{}, errors.New("the amount must be positive")
 	}
-	r := record{Status: confirmed, Key: key, Detail: fmt.Sprintf("%d cents", cents)}
+	r := record{Status: confirmed, Key: key, Detail: fmt.Sprintf("%d cents", cents), Cents: cents}
 	switch card {
 	case "no-funds":
 		r.Status = declined
@@ -140,8 +142,14 @@ func (s *sandbox) Expire(_ context.Context, id string) error {
 // CancelSeat releases a seat. It acts only once for each key.
 func (s *sandbox) CancelSeat(_ context.Context, key, id string) error { return s.cancelOnce(key, id) }
 
-// Refund refunds a payment. It acts only once for each key.
-func (s *sandbox) Refund(_ context.Context, key, id string) error { return s.cancelOnce(key, id) }
+// Refund refunds a payment, and returns the ID and the amount of the refund. It acts only once for each key.
+func (s *sandbox) Refund(ctx context.Context, key, id string) (refundID string, cents int64, err error) {
+	if err := s.cancelOnce(key, id); err != nil {
+		return "", 0, err
+	}
+	paid, err := s.Get(ctx, id)
+	return "refund-of-" + id, paid.Cents, err
+}
 
 // CancelRoom releases a room. Repeating it has no effect.
 func (s *sandbox) CancelRoom(_ context.Context, id string) error {

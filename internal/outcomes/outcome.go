@@ -52,10 +52,18 @@ type Outcome struct {
 	missingKey error
 }
 
-// Result is the result of one destination's step. At most one of the response fields is set.
+// Result is the result of one destination's step.
 type Result struct {
-	// State is the state of the step, or Undone.
+	// State is the state of the step, or inspect.Undone.
 	State string `json:"state"`
+	// Reply is that of the original call, even if it has been undone.
+	Reply
+	// Undo is set if the step has been undone, and the undo's response has a body.
+	Undo *Reply `json:"undo,omitempty"`
+}
+
+// Reply is what a destination has answered. At most one of the response fields is set.
+type Reply struct {
 	// Status is the HTTP status of the response, or zero if there is none.
 	Status int `json:"status,omitempty"`
 	// Response is the masked response if it is JSON, and ResponseText if it is not.
@@ -64,9 +72,6 @@ type Result struct {
 	// ResponseWithheld is the reason the response could not be decrypted or masked.
 	ResponseWithheld string `json:"responseWithheld,omitempty"`
 }
-
-// Undone is the Result.State of a step whose effect has been undone.
-const Undone = "UNDONE"
 
 // Of returns the current outcomes of an aggregate's events, oldest first. The list is empty if the
 // aggregate has no sagas.
@@ -140,21 +145,27 @@ func (d details) outcome(e schemas.SagaEvent) *Outcome {
 			continue
 		}
 		response := d.responses[inspect.StepResult{Saga: id, Destination: step.Name, State: step.State}]
-		o.Results[step.Name] = result(step, response)
-		if _, missing := errors.AsType[*keyring.KeyError](response.Withheld); missing {
-			o.missingKey = response.Withheld
+		r := Result{State: step.State, Reply: o.replyOf(response)}
+		if step.Undone {
+			r.State = inspect.Undone
+			undo := d.responses[inspect.StepResult{Saga: id, Destination: step.Name, State: inspect.Undone}]
+			if len(undo.Body) > 0 || undo.Withheld != nil {
+				r.Undo = new(o.replyOf(undo))
+			}
 		}
+		o.Results[step.Name] = r
 	}
 	return o
 }
 
-func result(step schemas.DestinationState, response inspect.StepResponse) Result {
-	r := Result{State: step.State, Status: response.Status}
+// replyOf converts a response, and records in o if it is withheld for lack of a key.
+func (o *Outcome) replyOf(response inspect.StepResponse) Reply {
+	r := Reply{Status: response.Status}
 	if response.Withheld != nil {
 		r.ResponseWithheld = response.Withheld.Error()
 	}
-	if step.Undone {
-		r.State = Undone
+	if _, missing := errors.AsType[*keyring.KeyError](response.Withheld); missing {
+		o.missingKey = response.Withheld
 	}
 	if utf8.Valid(response.Body) && json.Valid(response.Body) {
 		r.Response = response.Body

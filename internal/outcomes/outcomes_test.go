@@ -29,14 +29,28 @@ func TestOf_ReportsResults(t *testing.T) {
 	b.respond("room", saga.Do, saga.OutcomeSucceeded, 201, `{"id":9007199254740993,"price":10.10,"door":"4711-secret"}`)
 	b.respond("pay", saga.Do, saga.OutcomeRejected, 402, "card declined")
 	b.compensate()
-	b.respond("room", saga.Undo, saga.OutcomeSucceeded, 200, "{}")
+	b.respond("room", saga.Undo, saga.OutcomeSucceeded, 200, `{"id":"re_1","cents":800,"released":"4711-secret"}`)
 	b.destination("room", "booking", "redact: {body: [$.door]}") // also covers stored responses
 
 	require.Equal(t, `{"source":"booking","aggregateId":"bk/1","eventId":"evt-bk/1","eventType":"placed","eventKind":"create",`+
 		`"sagaId":"`+id.String()+`","state":"COMPENSATED","revision":1,"requiresAction":false,"reason":"pay: status 402",`+
 		`"canceled":false,"rejectedBy":"pay","timedOut":false,"kept":false,"givenUp":[],"remainingEffects":[],`+
 		`"results":{"pay":{"state":"REJECTED","status":402,"responseText":"card declined"},`+
-		`"room":{"state":"UNDONE","status":201,"response":{"id":9007199254740993,"price":10.10,"door":"***"}}}}`, b.current("booking", "bk/1"))
+		`"room":{"state":"UNDONE","status":201,"response":{"id":9007199254740993,"price":10.10,"door":"***"},`+
+		`"undo":{"status":200,"response":{"id":"re_1","cents":800,"released":"***"}}}}}`, b.current("booking", "bk/1"))
+}
+
+func TestOf_OmitsAnUndoWithoutAResponse(t *testing.T) {
+	t.Parallel()
+	b := setup(t)
+	b.source("booking", nil)
+	b.destination("pay", "booking", "")
+	id := b.complete("pay", "1")
+	require.NoError(t, b.store.Operator.CompensateSaga(t.Context(), id, by))
+	b.compensate()
+	b.respond("pay", saga.Undo, saga.OutcomeSucceeded, 200, "")
+
+	require.Contains(t, b.current("booking", "1"), `"pay":{"state":"UNDONE","status":201,"response":{"id":"pay-1"}}`)
 }
 
 func TestWebhook_DeliversBacklogInOrderAfterOutage(t *testing.T) {

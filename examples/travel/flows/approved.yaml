@@ -14,7 +14,7 @@ steps:
       - { destination: email, after: payment }
   - event: trip.canceled
     calls:
-      - { destination: payment, call: undo }
+      - { destination: payment, call: undo, response: { status: 200, body: { cents: 89900 } } }
       - { destination: hotel, call: undo }
       - { destination: flight, call: undo }
 status: Undone

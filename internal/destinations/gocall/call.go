@@ -27,6 +27,8 @@ type Handler struct {
 	Undo, FindUndo, PollUndo, UndoByKey Func
 	// In and Out are the Go types of the input and output. A nil type is not checked against the file.
 	In, Out reflect.Type
+	// UndoOut is the Go type of an undo's output, or nil if it has none.
+	UndoOut reflect.Type
 }
 
 // Func is one method of a Handler. A pending call returns both an output and an error.

@@ -322,12 +322,17 @@ func (w *wiring) checkRedactedPaths() {
 	}
 	for _, path := range w.file.Redact.Body {
 		steps, isSimple := path.Simple()
-		last, rest := follow(w.handler.Out, steps)
-		mayBeInOutput := len(rest) == 0 || last.typ == nil
+		mayBeInOutput := mayHave(w.handler.Out, steps) || w.handler.UndoOut != nil && mayHave(w.handler.UndoOut, steps)
 		if isSimple && !mayBeInOutput && !mayContain(*do.Body, steps) {
 			w.add(w.file.KeyPos("redact"), path.String()+" in redact.body is in neither the input nor the output", "check its spelling and case")
 		}
 	}
+}
+
+// mayHave reports whether the encoding of t can have a value at a path.
+func mayHave(t reflect.Type, steps []config.Step) bool {
+	last, rest := follow(t, steps)
+	return len(rest) == 0 || last.typ == nil
 }
 
 // mayContain reports whether v can have a value at a path once it is rendered.

@@ -16,8 +16,8 @@ type Effect struct {
 	Undo *sagastore.StepView
 	// EventType is empty for a create event.
 	EventType string
-	// Record is the ID in the destination's response, or "".
-	Record string
+	// Record is the ID in the destination's response, or "". UndoRecord is the one in its response to the undo.
+	Record, UndoRecord string
 	// Uncertain reports whether the call or its undo is in flight, in doubt or contradicted.
 	Uncertain bool
 }
@@ -52,6 +52,7 @@ func (all *Effects) add(v sagastore.SagaView, do sagastore.StepView) {
 	case IsInEffect(do, v), do.CompletedBesideOwnRequest() && e.Undo == nil: // its record is the operator's, which is certain
 		all.Standing = append(all.Standing, e)
 	case undone:
+		e.UndoRecord = ResponseValue(*e.Undo, config.RecordID)
 		all.Undone = append(all.Undone, e)
 	case mayTakeEffect(do), e.Undo != nil && mayTakeEffect(*e.Undo):
 		e.Uncertain = true
@@ -72,7 +73,8 @@ func ResponseValue(t sagastore.StepView, ref *config.Ref) string {
 		return ""
 	}
 	for _, a := range slices.Backward(t.Attempts) {
-		if a.Settled {
+		isReplaced := t.State == saga.Succeeded && a.Epoch < t.Since // by a success that an operator has recorded without a response
+		if a.Settled && !isReplaced {
 			return render.NewResponse(a.Status, nil, []byte(a.Response)).Value(ref)
 		}
 	}

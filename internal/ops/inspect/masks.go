@@ -178,6 +178,9 @@ func (x *exchange) maskWith(redactor *httpcall.Redactor) (*render.Request, error
 }
 
 func requestOf(r render.Request) *sagastore.RequestView {
+	if subject, ok := r.UndoSubject(); ok {
+		r.Body = subject
+	}
 	out := &sagastore.RequestView{Method: r.Method, URL: r.URL, Headers: map[string]string{}, Body: text(body{r.Body, len(r.Body)})}
 	for _, h := range r.Header {
 		out.Headers[h.Name] = strings.TrimPrefix(out.Headers[h.Name]+", "+h.Value, ", ")

@@ -17,7 +17,8 @@ type RequestView struct {
 	// URL is the path and query. The base URL comes from the latest destination file.
 	URL     string            `json:"url,omitempty"`
 	Headers map[string]string `json:"headers,omitempty"`
-	Body    string            `json:"body,omitempty"`
+	// Body has only the IDs of the original call if the request is a Go handler's Undo.
+	Body string `json:"body,omitempty"`
 }
 
 // AttemptView describes one attempt of a step.
