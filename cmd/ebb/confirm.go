@@ -158,9 +158,11 @@ func checkValues(command *kong.Context) error {
 		case p.Flag != nil && isPlaceholder(p.Flag):
 			return fmt.Errorf("%s is still the placeholder %s; replace it with a value", v.ShortSummary(), p.Flag.PlaceHolder)
 		case v.Name == "reason":
-			if err := sagastore.CheckReason(v.Target.String()); err != nil {
+			reason, err := sagastore.ParseReason(v.Target.String())
+			if err != nil {
 				return fmt.Errorf("--reason %w", err)
 			}
+			v.Target.SetString(reason)
 		}
 		seen[v] = true
 	}

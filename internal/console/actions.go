@@ -32,7 +32,10 @@ type decisionInput struct {
 func (in decisionInput) decision() (bulk.Decision, error) {
 	id, err := saga.ParseID(in.Saga)
 	if err != nil {
-		return bulk.Decision{}, &inputError{err}
+		return bulk.Decision{}, invalidField("sagaId", "this form is damaged. Open the page again", err)
+	}
+	if in.Action == "" {
+		return bulk.Decision{}, invalidField("action", "choose an answer", errors.New("action is required"))
 	}
 	// Browsers convert line breaks, which must not make the confirmation differ from the preview.
 	in.Response = strings.ReplaceAll(in.Response, "\r\n", "\n")
@@ -53,7 +56,8 @@ func (c *Console) previewAction(w http.ResponseWriter, r *http.Request) error {
 	}
 	plan, err := d.Preview(r.Context(), c.StatusConfig)
 	if errors.Is(err, resolve.ErrUnconfirmed) {
-		return &inputError{fmt.Errorf("%w; provide the response, or confirm that there is none (withoutResponse)", err)}
+		return invalidField("response", ownWords(err)+". Paste the whole response, or accept a manual undo",
+			fmt.Errorf("%w; provide the response, or confirm that there is none (withoutResponse)", err))
 	}
 	if errors.Is(err, resolve.ErrNotSuccess) {
 		return &inputError{fmt.Errorf("%w; correct the response or its status, or record another result", err)}

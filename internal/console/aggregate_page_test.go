@@ -143,7 +143,7 @@ func TestCancel(t *testing.T) {
 
 	form := b.cancelForm(page, "changed my mind")
 	require.Equal(t, page, b.post("/api"+page+"/cancel", form).header.Get("Location"))
-	require.Equal(t, 409, b.post("/api"+page+"/cancel", form).status, "duplicate submission")
+	require.Equal(t, 303, b.post("/api"+page+"/cancel", form).status, "duplicate submission")
 	text := b.get(page).text
 	require.Contains(t, text, "Canceled by an operator")
 	require.Equal(t, 1, strings.Count(text, "</strong> cancel: changed my mind"))

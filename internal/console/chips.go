@@ -84,9 +84,9 @@ func sourcesOf(refs []string) []string {
 
 // describeTime returns a time as precisely as the user entered it: "2h ago", or a time in UTC.
 func describeTime(text string) string {
-	duration := strings.TrimSuffix(text, " ago")
-	if _, err := timetext.ParseDuration(duration); err == nil {
-		return duration + " ago"
+	text = strings.TrimSpace(text)
+	if _, isAgo := timetext.ParseAgo(text); isAgo {
+		return strings.TrimSuffix(text, " ago") + " ago"
 	}
 	at, err := timetext.ParseTime(text, time.Now())
 	if err != nil {

@@ -56,7 +56,7 @@ type conditionsInput struct {
 
 func (c *Console) chooseConditions(r *http.Request, in conditionsInput, by sagastore.Action) (actionResult, error) {
 	if !in.Use.IsValid() {
-		return actionResult{}, &inputError{errors.New(`"use" must be old or new`)}
+		return actionResult{}, invalidField("use", "choose the old or the new conditions", errors.New(`"use" must be old or new`))
 	}
 	d, err := c.deployment(r)
 	if err != nil {

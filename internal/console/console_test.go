@@ -166,7 +166,9 @@ func (a response) requireSecure(t *testing.T) {
 		}
 	}
 	require.NotContains(t, a.text, "ZgotmplZ")
-	require.NotRegexp(t, prefilledReason, page, "the audit reason is prefilled")
+	if a.status == http.StatusOK { // a refused form keeps the user's own reason
+		require.NotRegexp(t, prefilledReason, page, "the audit reason is prefilled")
+	}
 }
 
 func (b fixture) get(path string) response { b.Helper(); return call(b.T, b.console, "GET", path, nil) }
@@ -195,7 +197,7 @@ func TestRoutes_CheckPathMethodAndOrigin(t *testing.T) {
 	for _, headers := range [][]string{{"Sec-Fetch-Site", "cross-site"}, {"Origin", "https://elsewhere.example"}, {"Origin", "null"}} {
 		a := call(t, b.console, "POST", pause, form, headers...)
 		require.Equal(t, 403, a.status)
-		require.Contains(t, a.text, "cross-origin request rejected")
+		require.Contains(t, a.text, "Cross-origin request rejected")
 	}
 	require.Equal(t, 413, b.post(pause, url.Values{"reason": {strings.Repeat("x", 70_000)}}).status)
 	require.Contains(t, b.get("/api/destinations/inventory").text, `"paused":false`)

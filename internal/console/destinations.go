@@ -240,7 +240,7 @@ func (c *Console) changeDestination(r *http.Request, in destinationInput, by sag
 	name := r.PathValue("name")
 	action := r.PathValue("action")
 	if in.For != "" && action != "pause" {
-		return actionResult{}, &inputError{errors.New(`"for" applies only to pause`)}
+		return actionResult{}, invalidField("for", "only a pause has a duration", errors.New(`"for" applies only to pause`))
 	}
 	_, err := c.Store.Registry.VersionOf(r.Context(), name, 1)
 	if err != nil {
@@ -250,7 +250,8 @@ func (c *Console) changeDestination(r *http.Request, in destinationInput, by sag
 	case "pause":
 		duration, ok := parsePauseDuration(in.For)
 		if !ok {
-			return actionResult{}, &inputError{errors.New(`"for" must be a positive duration, such as 30m, 2h or 1d`)}
+			invalid := errors.New(`"for" must be a positive duration, such as 30m, 2h or 1d`)
+			return actionResult{}, invalidField("for", "choose one of the listed durations", invalid)
 		}
 		pause := c.Store.Operator.Pause
 		if in.Shorten {

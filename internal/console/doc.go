@@ -23,6 +23,13 @@
 // tab holds a connection open. If an update fails, the page shows the failure and the age of its
 // data.
 //
+// # Refused forms
+//
+// No form handles its own errors. After a refusal, the console renders the page that the form is
+// from, takes the form out of it, fills in what was submitted and marks the field. An error names
+// its field, and its words for a page, with [wording.FieldError]. A confirmation comes back with
+// only its reason, because a second preview could contain more than the user has reviewed.
+//
 // # Invariants
 //
 //   - Every value is escaped for its context (html/template). The content security policy blocks

@@ -27,14 +27,6 @@ var formDecoder, formEncoder = func() (*form.Decoder, *form.Encoder) {
 	return d, e
 }()
 
-// valueError reports a field whose value does not fit its type. The other fields have been decoded.
-type valueError struct {
-	field string
-	err   error
-}
-
-func (e *valueError) Error() string { return e.field + ": " + e.err.Error() }
-
 // readQuery decodes the query string like decodeForm. The API also rejects empty values, so that
 // customer=$UNSET does not select all customers. Pages accept them because forms submit unused
 // fields.
@@ -47,36 +39,68 @@ func readQuery(r *http.Request, in any) error {
 		return &inputError{err}
 	}
 	for _, key := range slices.Sorted(maps.Keys(values)) {
-		if slices.Contains(values[key], "") && strings.HasPrefix(r.URL.Path, "/api/") {
+		if slices.ContainsFunc(values[key], isBlank) && !isFromPage(r) {
 			return &inputError{fmt.Errorf("parameter %q must not be empty", key)}
 		}
 	}
 	return nil
 }
 
+func isBlank(text string) bool { return strings.TrimSpace(text) == "" }
+
 // decodeForm decodes values into the struct that in points to. It rejects unknown fields, and repeated
 // ones other than slices. The decoder would ignore them, and a misspelled filter would widen a selection.
 func decodeForm(in any, values url.Values) error {
-	kinds := map[string]reflect.Kind{}
+	types := map[string]reflect.Type{}
 	for _, f := range reflect.VisibleFields(reflect.TypeOf(in).Elem()) {
 		if name, _, _ := strings.Cut(f.Tag.Get("json"), ","); name != "" && name != "-" {
-			kinds[name] = f.Type.Kind()
+			types[name] = f.Type
 		}
 	}
+	trimmed := url.Values{}
 	for _, key := range slices.Sorted(maps.Keys(values)) {
 		name, _, indexed := strings.Cut(key, "[")
-		kind, known := kinds[name]
-		if !known || indexed != (kind == reflect.Map) {
-			return fmt.Errorf("unknown field %q", key)
+		fieldType, known := types[name]
+		if !known || indexed != (fieldType.Kind() == reflect.Map) {
+			return &wording.FieldError{Field: key, Problem: "this page has no such field", Err: fmt.Errorf("unknown field %q", key)}
 		}
-		if len(values[key]) > 1 && kind != reflect.Slice {
-			return fmt.Errorf("repeated field %q", key)
+		if len(values[key]) > 1 && fieldType.Kind() != reflect.Slice {
+			return &wording.FieldError{Field: key, Problem: "this is given more than once", Err: fmt.Errorf("repeated field %q", key)}
+		}
+		for _, value := range values[key] {
+			if !isText(fieldType) || slices.Contains(pastedIDs, name) {
+				value = strings.TrimSpace(value)
+			}
+			trimmed.Add(key, value)
 		}
 	}
-	err := formDecoder.Decode(in, values)
+	err := formDecoder.Decode(in, trimmed)
 	if invalid, ok := errors.AsType[form.DecodeErrors](err); ok {
 		first := slices.Sorted(maps.Keys(invalid))[0]
-		return &valueError{field: first, err: invalid[first]}
+		name, _, _ := strings.Cut(first, "[")
+		expected := expectedValue(types[name])
+		return &wording.FieldError{Field: name, Problem: "this must be " + expected, Err: fmt.Errorf("%s: must be %s", name, expected)}
 	}
 	return err
+}
+
+// pastedIDs are the text fields in which surrounding spaces never mean anything. The same goes for all numbers and times.
+var pastedIDs = []string{"plan", "reference", "sagaId"}
+
+func isText(t reflect.Type) bool {
+	if t.Kind() == reflect.Slice || t.Kind() == reflect.Map {
+		return isText(t.Elem())
+	}
+	return t.Kind() == reflect.String
+}
+
+// expectedValue describes the values of a field that is not text.
+func expectedValue(t reflect.Type) string {
+	switch {
+	case t == reflect.TypeFor[time.Time]():
+		return "a time such as 09:00, 2026-12-24 or 2026-12-24 09:00, or a period such as 2h, 1d or 1w"
+	case t.Kind() == reflect.Bool:
+		return "yes or no"
+	}
+	return "a whole number"
 }

@@ -2,6 +2,8 @@ package console
 
 import (
 	"errors"
+	"fmt"
+	"math"
 	"net/http"
 	"net/url"
 	"slices"
@@ -49,7 +51,12 @@ func choices(s scope) []choice {
 // selection converts in to a bulk.Selection.
 func (in selectionInput) selection() (bulk.Selection, error) {
 	if !slices.ContainsFunc(choices(scope{}), func(c choice) bool { return c.Action == in.Action }) {
-		return bulk.Selection{}, &inputError{errors.New("action must be retry, resolve, replay, resend, redo or cancel")}
+		err := errors.New("action must be retry, resolve, replay, resend, redo or cancel")
+		return bulk.Selection{}, invalidField("action", "choose one of the listed actions", err)
+	}
+	if in.Rate < 0 || in.Rate > math.MaxInt32 {
+		err := fmt.Errorf("rate %d is out of range", in.Rate)
+		return bulk.Selection{}, invalidField("rate", "enter a number such as 10, or nothing for no limit", err)
 	}
 	filter := in.Filter
 	if len(in.Selected) > 0 {
@@ -100,7 +107,6 @@ type planView struct {
 	Form        *selectionForm // nil for a hold or an answer sheet, which have no filters to choose
 	IsSheet     bool
 	Chips       []chip
-	Problem     string
 	Table       *planTable // nil until there is a valid selection
 	Destination string
 	Submit      string // path that executes the plan
@@ -165,9 +171,7 @@ func (v planView) Skips() bool { return v.Form != nil && v.Form.Resolution == ex
 
 func (c *Console) newOperation(r *http.Request) (v planView, err error) {
 	form := &selectionForm{Kept: r.URL.Query(), Entered: r.URL.Query()}
-	err = readQuery(r, &form.selectionInput)
-	invalid, _ := errors.AsType[*valueError](err) // shown beside the form, where the user can correct it
-	if err != nil && invalid == nil {
+	if err := readQuery(r, &form.selectionInput); err != nil {
 		return v, err
 	}
 	form.Filter = form.Normalize()
@@ -186,24 +190,13 @@ func (c *Console) newOperation(r *http.Request) (v planView, err error) {
 	if form.Source != "" {
 		v.Back = listPath(form.Source, "")
 	}
-	if invalid != nil {
-		v.Problem = invalid.Error()
-		return v, nil
-	}
 	// A link or a button names only the action, and leaves the resolution to the form.
 	if form.Action == "" || form.Action == bulk.Resolve && !r.URL.Query().Has("resolution") {
 		return v, nil
 	}
 	table, err := c.previewTable(r, form.selectionInput)
-	switch {
-	case err != nil && statusOf(err) < http.StatusInternalServerError:
-		v.Problem = err.Error()
-		return v, nil
-	case err != nil:
-		return v, err
-	}
 	v.Table = &table
-	return v, nil
+	return v, err
 }
 
 // previewTable saves the plan for a selection and returns its table.

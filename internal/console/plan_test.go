@@ -9,6 +9,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/ebbline/ebb/internal/console/signin"
 	"github.com/ebbline/ebb/internal/saga"
 	"github.com/ebbline/ebb/internal/store/keyring"
 )
@@ -78,7 +79,7 @@ func TestOperationForm_ResolvesSteps(t *testing.T) {
 	b.parked("timeout")
 	b.parked("no address")
 	require.NotContains(t, b.get("/operations/new?action=resolve&error=timeout").text, `class="notice bad"`, "nothing has been entered yet")
-	require.Contains(t, b.get("/operations/new?action=resolve&resolution=&error=timeout").text, "choose a resolution")
+	require.Equal(t, 400, b.get("/operations/new?action=resolve&resolution=&error=timeout").status)
 	page := b.get("/operations/new?action=resolve&resolution=skip&withoutResponse=false&error=timeout").text
 	require.Contains(t, page, "The call is given up")
 	require.Contains(t, page, ">Skip 2 steps for 2 bookings worth 199.80 CHF</button>")
@@ -145,10 +146,9 @@ func TestConsole_RejectsFieldsItWouldIgnore(t *testing.T) {
 	}
 	require.Equal(t, 400, b.post("/api/destinations/inventory/pause", url.Values{"reason": {"r"}, "until": {"2h"}}).status)
 	for action, field := range map[string]string{"skip": "response", "retry": "reference", "compensate": "destination"} {
-		fields := actionFields(t, b.get(page).text, "skip")
-		fields.Set("action", action)
-		fields.Set(field, "inventory")
-		require.Equal(t, 400, b.act(fields).status, action)
+		sagaID := actionFields(t, b.get(page).text, "skip").Get("sagaId")
+		body := `{"sagaId":"` + sagaID + `","action":"` + action + `","` + field + `":"inventory"}`
+		require.Equal(t, 400, b.sendAs(signin.Admin, "POST", "/api/actions/preview", body).status, action)
 	}
 }
 

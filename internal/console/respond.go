@@ -102,8 +102,9 @@ func actionHandler[In interface{ reason() string }](
 
 // actionOf validates the reason and attributes it to the request's user.
 func actionOf(r *http.Request, reason string) (sagastore.Action, error) {
-	if err := sagastore.CheckReason(reason); err != nil {
-		return sagastore.Action{}, &inputError{fmt.Errorf("reason %w", err)}
+	reason, err := sagastore.ParseReason(reason)
+	if err != nil {
+		return sagastore.Action{}, invalidField("reason", "the reason "+err.Error(), fmt.Errorf("reason %w", err))
 	}
 	return sagastore.Action{Who: signin.UserOf(r.Context()).Name, Reason: reason}, nil
 }
@@ -120,6 +121,17 @@ const maxSheetInput = 10 << 20
 func isJSON(r *http.Request) bool {
 	kind, _, _ := mime.ParseMediaType(r.Header.Get("Content-Type"))
 	return kind == "application/json"
+}
+
+// isFromPage reports whether a request is for a page, or comes from a form.
+func isFromPage(r *http.Request) bool {
+	return !strings.HasPrefix(r.URL.Path, "/api/") || signin.IsForm(r) || isNavigation(r)
+}
+
+// isNavigation reports whether a browser will show the response. Accepting HTML does not tell, because Java's client
+// does so by default.
+func isNavigation(r *http.Request) bool {
+	return strings.Contains(r.Header.Get("Accept"), "application/xhtml+xml")
 }
 
 // readInput reads a form or a JSON object. It rejects unknown fields.
@@ -180,8 +192,19 @@ func (c *Console) render(w http.ResponseWriter, r *http.Request, status int, nam
 	if err := c.templates[name].ExecuteTemplate(&b, part, f); err != nil {
 		return fmt.Errorf("render %s: %w", name, err)
 	}
-	write(w, status, "text/html; charset=utf-8", b.Bytes())
+	write(w, status, "text/html; charset=utf-8", keepInput(b.Bytes()))
 	return nil
+}
+
+// reloadTag is the tag of the layout that updates a live page without JavaScript.
+const reloadTag = `<noscript><meta http-equiv="refresh" content="5"></noscript>`
+
+// keepInput removes reloadTag from a page that has a field, because a reload would discard what is being entered.
+func keepInput(page []byte) []byte {
+	if !bytes.Contains(page, []byte(`<label class="field"`)) && !bytes.Contains(page, []byte(`<label class="choice"`)) {
+		return page
+	}
+	return bytes.Replace(page, []byte(reloadTag), nil, 1)
 }
 
 // inputError indicates invalid form or JSON input.
@@ -242,10 +265,18 @@ func (c *Console) fail(w http.ResponseWriter, r *http.Request, err error) {
 			p.Detail = "The database is unreachable or not responding"
 		}
 	}
-	if isPoll(r) || !signin.IsForm(r) && strings.HasPrefix(r.URL.Path, "/api/") {
+	refused := refusal{problem: p.Detail}
+	if p.Status < http.StatusInternalServerError {
+		refused = refusalOf(r, err)
+	}
+	switch {
+	case isPoll(r): // the page shows the detail
+		p.Detail = refused.problem
 		err = writeJSON(w, p.Status, "application/problem+json", p)
-	} else {
-		err = c.render(w, r, p.Status, "error", layoutData{View: newErrorView(r, p)})
+	case isFromPage(r):
+		err = c.renderError(w, r, p.Status, err, refused)
+	default:
+		err = writeJSON(w, p.Status, "application/problem+json", p)
 	}
 	if err != nil {
 		http.Error(w, p.Detail, p.Status)

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"net/http"
+	"slices"
 	"strings"
 
 	"github.com/ebbline/ebb/internal/console/signin"
@@ -103,24 +104,39 @@ func (c *Console) routes() http.Handler {
 
 // serve dispatches on the request method after checking that the user has the required role.
 func (c *Console) serve(methods []route, w http.ResponseWriter, r *http.Request) error {
+	takesForms := slices.ContainsFunc(methods, func(m route) bool { return m.method == http.MethodPost })
+	if takesForms && r.Method == http.MethodGet && r.URL.RawQuery == "" && isNavigation(r) {
+		// A refused form leaves this path in the address bar.
+		http.Redirect(w, r, c.pageOf(r), http.StatusSeeOther)
+		return nil
+	}
 	var allowed []string
 	for _, m := range methods {
 		if m.method == r.Method || m.method == http.MethodGet && r.Method == http.MethodHead {
 			if err := signin.RequireForSource(r.Context(), m.role, r.PathValue("source")); err != nil {
 				return err
 			}
-			if err := c.admit(r.Context(), m); err != nil {
-				return err
-			}
-			if err := validate(w, r); err != nil {
-				return &inputError{err}
-			}
-			return m.handle(c, w, r)
+			return c.handle(m, w, r)
 		}
 		allowed = append(allowed, m.method)
 	}
 	w.Header().Set("Allow", strings.Join(allowed, ", "))
 	return errMethodNotAllowed
+}
+
+// handle validates a request and passes it to its route. It leaves in r what a form has submitted, for a refusal to show.
+func (c *Console) handle(m route, w http.ResponseWriter, r *http.Request) error {
+	used, invalid := withoutUnusedFields(w, r)
+	if err := c.admit(r.Context(), m); err != nil {
+		return err
+	}
+	if invalid != nil {
+		return &inputError{invalid}
+	}
+	if err := validate(w, used); err != nil {
+		return &inputError{err}
+	}
+	return m.handle(c, w, used)
 }
 
 // admit returns errNotWritable for a write that the process is not ready for. Reads are always served.

@@ -12,12 +12,20 @@ import (
 	"regexp"
 	"strings"
 	"unicode/utf8"
+
+	"github.com/ebbline/ebb/internal/wording"
 )
+
+// damagedAddress is what a page says about a request that no form or link of the console makes.
+const damagedAddress = "the address is damaged, perhaps because only a part of it was copied"
 
 // validate rejects a request whose path, query or body is malformed or has text that PostgreSQL
 // cannot store. It runs before every handler and leaves the body readable.
 func validate(w http.ResponseWriter, r *http.Request) error {
-	if err := errors.Join(validateText("the path", r.URL.Path), validateForm(r.URL.RawQuery)); err != nil {
+	if err := validateText("the path", r.URL.Path); err != nil {
+		return &wording.FieldError{Problem: damagedAddress, Err: err}
+	}
+	if err := validateForm(r.URL.RawQuery); err != nil {
 		return err
 	}
 	if r.Body == nil {
@@ -61,15 +69,15 @@ var parameterName = regexp.MustCompile(`^[^\[\]]*(\[[^\[\]]+\])?$`)
 func validateForm(encoded string) error {
 	values, err := url.ParseQuery(encoded)
 	if err != nil {
-		return err
+		return &wording.FieldError{Problem: damagedAddress, Err: err}
 	}
 	for name, list := range values {
 		what := fmt.Sprintf("parameter %.40q", name)
 		if !parameterName.MatchString(name) {
-			return fmt.Errorf("%s has an invalid name", what)
+			return &wording.FieldError{Problem: damagedAddress, Err: fmt.Errorf("%s has an invalid name", what)}
 		}
 		if err := validateText(what, name+" "+strings.Join(list, " ")); err != nil {
-			return err
+			return &wording.FieldError{Field: name, Problem: "this has a damaged character, which is shown as \uFFFD. Remove it", Err: err}
 		}
 	}
 	return nil

@@ -43,6 +43,9 @@ var proseExemptions = map[string][]string{
 		"internal/ops/health/summary.go:Summary",
 		"internal/store/sagastore/steps_deliver_guard.go:audit",
 	},
+	"it only omits the context that callers have put before an error's own words": {
+		"internal/console/refusal.go:ownWords",
+	},
 	"the text is a code in a released migration, which earlier builds print": {
 		"internal/store/sagastore/release.go:CheckRelease",
 	},

@@ -57,9 +57,9 @@ func (t Term) validate() error {
 	err := fmt.Errorf("%w: unknown %s %q; use one of %s", ErrInvalidFilter, t.Name, value, t.DescribeChoices())
 	status := normalizeStatus(value)
 	if slices.Contains(wording.Statuses, status) {
-		return fmt.Errorf("%w, or filter by the status %s", err, status)
+		err = fmt.Errorf("%w, or filter by the status %s", err, status)
 	}
-	return err
+	return &wording.FieldError{Field: t.Name, Problem: fmt.Sprintf("%.40q is not one of the choices", value), Err: err}
 }
 
 // DescribeChoices lists the valid values, each with the words that people see for it unless those are

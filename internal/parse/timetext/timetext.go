@@ -25,17 +25,29 @@ func ParseDuration(text string) (time.Duration, error) {
 	return d, nil
 }
 
+var weeksPattern = regexp.MustCompile(`^([0-9.]+)w$`)
+
+// ParseAgo parses a positive duration before now, as in 1d or 2h ago. It also accepts a number of weeks, as in 1w.
+func ParseAgo(text string) (ago time.Duration, ok bool) {
+	text = strings.TrimSuffix(text, " ago")
+	if m := weeksPattern.FindStringSubmatch(text); m != nil {
+		text = strings.Repeat(m[1]+"h", 7*24)
+	}
+	ago, err := ParseDuration(text)
+	return ago, err == nil && ago > 0
+}
+
 // timeLayouts lists the absolute formats, with "T" standing for either "T" or a space.
 var timeLayouts = []string{time.RFC3339, "2006-01-02T15:04:05", "2006-01-02T15:04", time.DateOnly}
 
-// ParseTime parses a duration before now (1d, 2h ago), a time of the current day (09:00), a date
+// ParseTime parses a duration before now (1w, 2h ago), a time of the current day (09:00), a date
 // (2026-12-24, meaning its start), or a date and time (2026-12-24 09:00, RFC 3339). Times without
 // an offset are UTC. The empty string yields the zero time.
 func ParseTime(text string, now time.Time) (time.Time, error) {
 	if text == "" {
 		return time.Time{}, nil
 	}
-	if ago, err := ParseDuration(strings.TrimSuffix(text, " ago")); err == nil && ago > 0 {
+	if ago, ok := ParseAgo(text); ok {
 		return now.Add(-ago).UTC(), nil
 	}
 	if clock, err := time.Parse("15:04", text); err == nil {

@@ -14,6 +14,8 @@ func TestParseTime(t *testing.T) {
 	now := time.Date(2026, 12, 26, 1, 0, 0, 0, time.FixedZone("", 2*60*60)) // December 25 in UTC
 	for text, want := range map[string]string{
 		"1d":                        "2026-12-24 23:00:00",
+		"1w":                        "2026-12-18 23:00:00",
+		"2w ago":                    "2026-12-11 23:00:00",
 		"1.5d":                      "2026-12-24 11:00:00",
 		"1d30m ago":                 "2026-12-24 22:30:00",
 		"2h ago":                    "2026-12-25 21:00:00",
@@ -28,7 +30,9 @@ func TestParseTime(t *testing.T) {
 		require.NoError(t, err, text)
 		require.Equal(t, want, got.UTC().Format(time.DateTime), text)
 	}
-	for _, text := range []string{" ", "d", ".d", "7", "-2h", "0s", "1d2", "1d-2h", "999999d", "09:00 ago", "2026-02-30", "0001-01-01"} {
+	for _, text := range []string{
+		" ", "d", ".d", "7", "-2h", "0s", "1d2", "1d-2h", "999999d", "99999w", "09:00 ago", "2026-02-30", "0001-01-01",
+	} {
 		_, err := timetext.ParseTime(text, now)
 		require.Error(t, err, text)
 	}

@@ -35,22 +35,31 @@ var ErrNoReason = errors.New("operator name and reason are required")
 // maxReason is the maximum length of an operator's reason, in characters.
 const maxReason = 500
 
-// CheckReason validates an operator's reason. The error completes a sentence about the reason, as in
-// "must not be empty".
-func CheckReason(reason string) error {
-	switch n := utf8.RuneCountInString(reason); {
-	case strings.TrimSpace(reason) == "":
-		return errors.New("must not be empty")
-	case suggest.IsPlaceholder(reason):
-		return fmt.Errorf("is still the placeholder %s; replace it with your reason", reason)
-	case !utf8.ValidString(reason):
-		return errors.New("must be valid UTF-8")
-	case n > maxReason:
-		return fmt.Errorf("has %d characters, the limit is %d", n, maxReason)
-	case strings.ContainsFunc(reason, func(r rune) bool { return !unicode.IsPrint(r) }):
-		return errors.New("must contain only printable characters")
+// ParseReason returns an operator's reason with plain spaces, since pasted text often has no-break spaces or tabs. The error
+// completes a sentence about the reason, as in "must not be empty".
+func ParseReason(text string) (string, error) {
+	if !utf8.ValidString(text) {
+		return "", errors.New("must be valid UTF-8")
 	}
-	return nil
+	reason := strings.TrimSpace(strings.Map(plainSpace, text))
+	switch n := utf8.RuneCountInString(reason); {
+	case reason == "":
+		return "", errors.New("must not be empty")
+	case suggest.IsPlaceholder(reason):
+		return "", fmt.Errorf("is still the placeholder %s; replace it with your reason", reason)
+	case n > maxReason:
+		return "", fmt.Errorf("has %d characters, the limit is %d", n, maxReason)
+	case strings.ContainsFunc(reason, func(r rune) bool { return !unicode.IsPrint(r) }):
+		return "", errors.New("must contain only printable characters")
+	}
+	return reason, nil
+}
+
+func plainSpace(r rune) rune {
+	if r == '\t' || unicode.Is(unicode.Zs, r) {
+		return ' '
+	}
+	return r
 }
 
 // pin moves a do step that is known to have had no effect to its destination's latest version. Claim

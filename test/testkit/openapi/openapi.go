@@ -63,7 +63,8 @@ func At(path string) Document {
 func (d Document) Check(t testing.TB, r *http.Request, body string, w *httptest.ResponseRecorder) {
 	t.Helper()
 	isForm := strings.HasPrefix(r.Header.Get("Content-Type"), "application/x-www-form-urlencoded") // only HTML pages use forms
-	if !strings.HasPrefix(r.URL.EscapedPath(), "/api/") || isForm || w.Code == http.StatusNotFound || w.Code == http.StatusMethodNotAllowed {
+	isPage := isForm || strings.Contains(r.Header.Get("Accept"), "application/xhtml+xml")
+	if !strings.HasPrefix(r.URL.EscapedPath(), "/api/") || isPage || w.Code == http.StatusNotFound || w.Code == http.StatusMethodNotAllowed {
 		return
 	}
 	compiler, root, err := d.read()
