@@ -46,6 +46,8 @@ func (b *testBundle) perform(action string) error {
 		return err
 	case "repeat":
 		b.addEvent("OrderCreated")
+	case "recreate":
+		b.createAgain()
 	case "ship":
 		b.addEvent("OrderShipped")
 	case "create":
@@ -97,6 +99,8 @@ func (b *testBundle) operate(action string, dir saga.Direction) error {
 		return b.store.Operator.ResolveManually(ctx, id, "billing", dir, "ticket 1", resolution, by)
 	case "skip":
 		return b.store.Operator.Skip(ctx, id, "billing", dir, by)
+	case "stop-undo":
+		return b.store.Operator.StopUndo(ctx, id, "billing", by)
 	case "keep":
 		return b.store.Operator.KeepPastPivot(ctx, id, by)
 	case "compensate":

@@ -18,6 +18,7 @@ var (
 		(*Aggregate).promoteExtraCreate,
 		(*Aggregate).joinNewLifecycles,
 		(*Aggregate).decideCancel,
+		(*Aggregate).parkLaterAttempts,
 	}
 	// sagaTransitions carry out those decisions.
 	sagaTransitions = []automaticTransition{

@@ -26,6 +26,7 @@ type Aggregate struct {
 	//     lifecycle
 	//   - for Ingest, the latest saga that has been sent to the destination under each of its
 	//     names, which may supersede the event
+	//   - for Ingest of a create, all sagas, because any of them may have left an effect
 	//   - for Ingest, the completed sagas that have a step with RedoneAt
 	//   - sagas that outlive their create
 	//   - sagas with a given-up call, and then all sagas if a step may depend on an earlier event

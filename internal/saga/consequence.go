@@ -12,10 +12,11 @@ const (
 	CallParks                                 // it parks when its turn comes, because what it builds on is missing
 	CallReleased                              // it no longer waits behind a parked step
 	CallDropped                               // it was owed, but its event is undone
+	AttemptParks                              // it belongs to a later attempt, which parks because an effect remains
 )
 
-// A Consequence is a part of an [Impact] that concerns a given-up call, an undone create or an
-// undone pivot event.
+// A Consequence is a part of an [Impact] that concerns a given-up call, an undone create, an
+// undone pivot event or a later attempt.
 type Consequence struct {
 	Kind ConsequenceKind
 	// Saga and Dest identify a do step.
@@ -24,6 +25,23 @@ type Consequence struct {
 	// Dependency is the destination of the given-up call that the step builds on, for
 	// CallSentAnyway and CallParks. It is empty if the step builds on an undone create instead.
 	Dependency string
+}
+
+// attemptsParkedSince returns a consequence for each call that has parked with
+// ReasonAfterPartialUndo since old.
+func (a *Aggregate) attemptsParkedSince(old *Aggregate) []Consequence {
+	var parked []Consequence
+	for _, s := range a.Sagas {
+		for _, t := range s.Steps {
+			if t.Code != ReasonAfterPartialUndo {
+				continue
+			}
+			if _, was := old.findStep(s.ID, t.Dest, Do); was == nil || was.Code != t.Code {
+				parked = append(parked, Consequence{Kind: AttemptParks, Saga: s.ID, Dest: t.Dest})
+			}
+		}
+	}
+	return parked
 }
 
 // consequencesSince returns the consequences of the transition that has turned old into a.

@@ -92,8 +92,8 @@
 //	                 an event was written twice.
 //
 //	Giving up        An operator skips a call or an undo   Step.GivenUp, SentAnyway     give_up.go
-//	                 with SkipStep.                        Step.EffectRemains
-//	                                                       Step.EffectCertain
+//	                 with SkipStep, or a rejected undo     Step.EffectRemains           stop_undo.go
+//	                 and its dependents with StopUndo.     Step.EffectCertain           later_attempt.go
 //
 //	Resend and redo  An operator repeats a successful      Step.Doubt SuccessInDoubt    resend.go
 //	                 call with Resend or Redo.             Step.Doubt ResendInDoubt     later_calls.go
@@ -135,7 +135,7 @@
 //   - A pending result is never resent or assumed, even after a cancel or lost history. A timeout
 //     parks its step wherever a pivot would make a rejection park.
 //   - A second create waits while the first is running, and runs if the first fails. If the first
-//     completes, the second parks.
+//     completes, or is only partly undone, the second parks.
 //   - A repeat wins over every other case. It makes no calls, and is never a create, a pivot or a
 //     cancel.
 //   - Giving up undoes no call, and the calls that run after the skipped one park. But if it ends

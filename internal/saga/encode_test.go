@@ -150,7 +150,7 @@ var codes = []saga.ReasonCode{
 	saga.ReasonUnsafeToResend, // stands for all codes of a step that awaits confirmation
 	saga.ReasonRejected, saga.ReasonHeld, saga.ReasonUnmatched, saga.ReasonRepeated, saga.ReasonExtraCreate, saga.ReasonUncompared,
 	saga.ReasonCreateCompensated, saga.ReasonDependencyGivenUp, saga.ReasonRetriesExhausted, saga.ReasonHistoryLost,
-	saga.ReasonLaterCalls, saga.ReasonWrittenDuringRedo,
+	saga.ReasonLaterCalls, saga.ReasonWrittenDuringRedo, saga.ReasonAfterPartialUndo,
 }
 
 // encodeCode returns the 1-based index of the step's code in codes, or 0 if it has no effect within

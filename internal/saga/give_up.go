@@ -27,7 +27,8 @@ var (
 //
 // Skipping a required call gives it up, so its saga ends as [PartiallyCompleted], and the steps
 // that depend on it park. Skipping an undo leaves an effect, so its saga ends as
-// [PartiallyCompensated]. Either step can be resolved later, and a late success is still recorded.
+// [PartiallyCompensated], and a later attempt parks. Either step can be resolved later, and a late
+// success is still recorded.
 //
 // Two kinds of skip only dismiss a question. A resent step returns to its prior success, and an
 // uncompared event becomes a [Repeat] with its last step.
@@ -63,6 +64,9 @@ func (a *Aggregate) SkipStep(env Env, id ID, dest string, dir Direction, reason 
 		a.skipCall(env, s, t, reason)
 	}
 	t.LeftRequest = wasPending
+	if t.EffectRemains {
+		a.withdrawApprovalsAfter(s)
+	}
 	if wasReopened && !s.Reopened() {
 		a.publishRedos(env, s, t)
 	}

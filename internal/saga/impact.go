@@ -12,6 +12,9 @@ type Impact struct {
 	// Work lists what the aggregate will do because of the transition, with undos in the order in
 	// which they run. It includes the undos that the transition unblocks.
 	Work []Work
+	// Remaining lists all the work that the aggregate has left, whether or not it is new, and the
+	// effects that stay. It is nil unless the transition gives up an undo that has had no effect.
+	Remaining []Work
 	// Consequences lists what becomes of the calls that were already planned, in the order of their
 	// events. It assumes that the calls which are sent succeed.
 	Consequences []Consequence
@@ -39,9 +42,13 @@ type Work struct {
 	// step is its own blocker.
 	Blocker Blocker
 
-	since  int64 // tells the successes of a redone step apart
-	asleep bool  // makes a call count as new work when it is sent early
+	since     int64 // tells the successes of a redone step apart
+	asleep    bool  // makes a call count as new work when it is sent early
+	isCertain bool  // Step.EffectCertain
 }
+
+// StaysInEffect reports whether w is a skipped undo whose call is known to be in effect.
+func (w Work) StaysInEffect() bool { return w.isCertain }
 
 // Blocker is a step that holds up compensation. The zero value means that there is none.
 type Blocker struct {
@@ -57,6 +64,7 @@ const ReasonDecisionRequired = "past its pivot: requires an operator decision"
 const (
 	notUndone       = "any effect remains and will not be undone"
 	undoRejected    = "the undo was rejected; retry it or complete it manually"
+	awaitsAction    = "it waits for a step that needs action"
 	checkOwnRequest = "Ebb's own request may have taken effect too, or still may; check it, and then dismiss the conflict"
 )
 
@@ -73,7 +81,7 @@ func (a *Aggregate) ApplyWithImpact(env Env, transition func() error) (Impact, e
 		known[w] = true
 	}
 	after, blockers := a.outlook(env)
-	impact := Impact{Consequences: a.consequencesSince(env, old)}
+	impact := Impact{Consequences: slices.Concat(a.consequencesSince(env, old), a.attemptsParkedSince(old))}
 	var added []Work
 	for _, w := range after {
 		if !known[w] {
@@ -84,6 +92,9 @@ func (a *Aggregate) ApplyWithImpact(env Env, transition func() error) (Impact, e
 			w.Blocker = blockers[w]
 			impact.Work = append(impact.Work, w)
 		}
+	}
+	if slices.ContainsFunc(added, Work.StaysInEffect) {
+		impact.Remaining = a.withObstacles(after, blockers)
 	}
 	settled := a.settledSince(old)
 	for _, c := range impact.Consequences {
@@ -98,6 +109,19 @@ func (a *Aggregate) ApplyWithImpact(env Env, transition func() error) (Impact, e
 		impact.Fingerprint = fmt.Sprintf("%x", sum[:12])
 	}
 	return impact, nil
+}
+
+// withObstacles returns a copy of an outlook that says what keeps each part of it from being sent.
+func (a *Aggregate) withObstacles(outlook []Work, blockers map[Work]Blocker) []Work {
+	work := slices.Clone(outlook)
+	for i, w := range outlook {
+		work[i].Blocker = blockers[w]
+		s, t := a.findStep(w.Saga, w.Dest, Do)
+		if w.Dir == Do && !w.Compensating && t != nil && t.State == Waiting && a.AwaitedAttention(s) != nil {
+			work[i].Manual = awaitsAction
+		}
+	}
+	return work
 }
 
 // outlook returns the aggregate's outstanding work, assuming that requested compensations start.
@@ -118,7 +142,9 @@ func (a *Aggregate) outlook(env Env) (work []Work, blockers map[Work]Blocker) {
 		}
 		for _, t := range s.Steps {
 			if t.EffectRemains {
-				work = append(work, Work{Saga: s.ID, Dest: t.Dest, Dir: t.Dir, Manual: notUndone, Compensating: !s.isForward()})
+				work = append(work, Work{
+					Saga: s.ID, Dest: t.Dest, Dir: t.Dir, Manual: notUndone, Compensating: !s.isForward(), isCertain: t.EffectCertain,
+				})
 			}
 			if t.CompletedBesideOwnRequest() {
 				work = append(work, Work{Saga: s.ID, Dest: t.Dest, Dir: t.Dir, Manual: checkOwnRequest, Compensating: !s.isForward()})

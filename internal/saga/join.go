@@ -34,6 +34,9 @@ func (a *Aggregate) Join(env Env, ev Event, p Planned) error {
 	if i := slices.IndexFunc(s.Steps, func(other *Step) bool { return other.Code == ReasonUncompared }); i >= 0 {
 		t.park(ReasonUncompared, s.Steps[i].Reason)
 	}
+	if t.State != Parked && a.followsPartialUndo(s) {
+		t.parkAfterPartialUndo()
+	}
 	s.Steps = append(s.Steps, t)
 
 	// The new step may change the saga's fate. For example, a saga with only notices runs after a

@@ -51,6 +51,7 @@ const (
 	actDeclined          // or that the API declined it
 	actManual            // an operator performs the step manually
 	actOperatorSkip      // or skips it
+	actStopUndo          // or skips a rejected undo and its dependents
 	actCompensate        // an operator compensates a saga
 	actKeep              // an operator keeps a saga that is past its pivot
 	actHold              // too many sagas fail
@@ -80,7 +81,7 @@ var actionNames = [...]string{
 	"delayed request succeeds", "delayed request rejected", "delayed request lost",
 	"no rule matches", "still pending", "404 means success", "404 means rejection", "abort",
 	"operator retries", "operator confirms effect", "operator confirms no effect",
-	"operator confirms rejection", "operator completes manually", "operator skips",
+	"operator confirms rejection", "operator completes manually", "operator skips", "operator stops undoing",
 	"operator compensates", "operator keeps", "too many sagas fail", "deadline passes", "time passes", "the hold ends",
 	"operator pauses", "operator resumes", "connection changes",
 	"backup", "restore, published:", "reclassified", "reclassified as retry", "callback", "contradicting callback",
@@ -136,7 +137,7 @@ func (m action) optional() bool {
 
 // resolves reports whether the move is an operator resolving step t.
 func (m action) resolves(e int, t *saga.Step) bool {
-	return m.kind >= actHappened && m.kind <= actOperatorSkip && int(m.e) == e && int(m.d) == destIndex(t.Dest) && directions[m.dir] == t.Dir
+	return m.kind >= actHappened && m.kind <= actStopUndo && int(m.e) == e && int(m.d) == destIndex(t.Dest) && directions[m.dir] == t.Dir
 }
 
 // isInconclusive reports whether the move fails a call because of an outage, misconfiguration or

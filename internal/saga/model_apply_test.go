@@ -58,6 +58,10 @@ func (w *world) apply(m action) {
 		w.resolutions++
 		w.operate(m)
 		return
+	case actStopUndo:
+		w.resolutions++
+		w.stopUndo(m)
+		return
 	case actCompensate:
 		w.compensations++
 		w.compensated[e] = true
@@ -228,6 +232,7 @@ func (w *world) claim(m action) {
 	d := int(m.d)
 	dir := int(m.dir)
 	// Check the state before the claim.
+	w.checkLaterAttempt(e, d, dir)
 	why, exemptions := w.claimAllowed(e, d, dir)
 	untimely := w.whyUntimely(e, d, dir)
 	unasked := w.whyUnasked(e, d, dir)

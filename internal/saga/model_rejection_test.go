@@ -193,6 +193,9 @@ func (w *world) operatorActions(out []action, t *saga.Step, m action) []action {
 		return out
 	}
 	add(actOperatorSkip)
+	if t.Dir == saga.Undo && t.State == saga.Parked {
+		add(actStopUndo)
+	}
 	if t.AsksIfStillNeeded() {
 		return out
 	}

@@ -351,6 +351,24 @@ func TestG04_RetryAfterRejectionHasNewKey(t *testing.T) {
 	})
 }
 
+// Stopping at a rejected undo gives up only undos without an effect, and a later attempt then needs an operator.
+func TestG07_OperatorStopsUndoing(t *testing.T) {
+	t.Parallel()
+	refused := func(b *bounds) {
+		b.declines = true
+		b.responses = successOnly
+		b.resolutions = 1
+	}
+	checkAll(t, map[string]bounds{
+		"2 faults":            orders(chain, refused, faults(2), retries(1)),
+		"unmatched responses": orders(chain, refused, faults(1), unmatched(1)),
+		"two events":          orders(refused, faults(1)),
+		"an independent undo": orders(plans([]saga.Rules{after(), after("A"), after()}, []int{0, 1, 2}), refused, faults(1)),
+		"created again":       orders(recreated, refused, faults(1), cancelAt(15), retries(1)),
+		"data loss":           orders(chain, loss, refused, faults(1), func(b *bounds) { b.resolvesAfterLoss = true }),
+	})
+}
+
 // Once an operator has accepted a result that the API reversed, the saga matches the API again.
 func TestG09_OperatorAcceptsConflicts(t *testing.T) {
 	t.Parallel()

@@ -59,6 +59,9 @@ func (w *world) transition(m action, finished call) bool {
 			return w.applied(a.SkipStep(env, id, dest, dir, "not needed"), saga.ErrInProgress)
 		}
 		return w.applied(a.SkipStep(env, id, dest, dir, "not needed"), saga.ErrResendInDoubt, saga.ErrRedoInDoubt)
+	case actStopUndo:
+		return w.applied(a.StopUndo(env, id, dest, "keep the rest"), saga.ErrUndoNotRejected, saga.ErrUndoInDoubt, saga.ErrOpenConflict,
+			saga.ErrDependentInDoubt, saga.ErrUndoStarting)
 	case actCompensate:
 		if s := a.Find(id); w.b.operatorCancels && s.Kind == saga.Create && s.PendingDecision == "" {
 			return w.applied(a.CancelByOperator(env, id, "operator request"))

@@ -84,6 +84,9 @@ func (a *Aggregate) Retry(env Env, id ID, dest string, dir Direction) error {
 	if t.NeedsNewKey() {
 		t.retireKey()
 	}
+	if t.Code == ReasonAfterPartialUndo { // otherwise it would park again
+		t.SentByOperator = true
+	}
 	isSentAnyway := t.Code == ReasonDependencyGivenUp
 	t.restart(env)
 	t.SentAnyway = isSentAnyway

@@ -69,13 +69,14 @@ func (a *Aggregate) passOnOperatorCancel(s *Saga) {
 	}
 }
 
-// AwaitsCompensation reports whether the saga's service or one of its destinations has given cause
-// to compensate it, and Ebb has left the decision to an operator. Compensating any other saga is an
-// operator's cancel.
+// AwaitsCompensation reports whether the saga's service, one of its destinations or an earlier
+// attempt has given cause to compensate it, and Ebb has left the decision to an operator.
+// Compensating any other saga is an operator's cancel.
 func (s *Saga) AwaitsCompensation() bool {
 	if s.PendingDecision != "" && !s.hasPendingOperatorCancel() {
 		return true
 	}
 	mayBeOwed := func(t *Step) bool { return t.isParkedWithoutCreate() || t.Code == ReasonConditionFalse }
-	return s.rejectedStep() != nil || slices.ContainsFunc(s.Steps, mayBeOwed)
+	mayBeUnwanted := func(t *Step) bool { return t.Code == ReasonAfterPartialUndo }
+	return s.rejectedStep() != nil || slices.ContainsFunc(s.Steps, mayBeOwed) || slices.ContainsFunc(s.Steps, mayBeUnwanted)
 }

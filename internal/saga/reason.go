@@ -34,6 +34,9 @@ const (
 	ReasonUncompared ReasonCode = "uncompared"
 	// ReasonExtraCreate marks a parked step of a saga that is or was an [ExtraCreate].
 	ReasonExtraCreate ReasonCode = "extra_create"
+	// ReasonAfterPartialUndo marks a parked step of a create that follows a compensation which has
+	// left an effect.
+	ReasonAfterPartialUndo ReasonCode = "after_partial_undo"
 	// ReasonMissingResponse marks a parked step that reads a response which never existed or is no
 	// longer stored.
 	ReasonMissingResponse ReasonCode = "missing_response"
@@ -150,7 +153,9 @@ const (
 
 // ParksWholeEvent reports whether the code stops all steps of a saga for one reason, which is that
 // its event may have to make no calls at all.
-func (c ReasonCode) ParksWholeEvent() bool { return c == ReasonUncompared || c == ReasonExtraCreate }
+func (c ReasonCode) ParksWholeEvent() bool {
+	return c == ReasonUncompared || c == ReasonExtraCreate || c == ReasonAfterPartialUndo
+}
 
 // NeedsApproval reports whether the code parks a call because only an operator can know if it
 // should be made.
@@ -179,7 +184,7 @@ var ReasonCodes = []ReasonCode{
 	ReasonConnectionClosed, ReasonBadResponse, ReasonInterrupted, ReasonRenderFailed, ReasonNoRoute, ReasonHandlerError,
 	ReasonCreateCompensated, ReasonDependencyGivenUp, ReasonConditionFalse, ReasonNoEncryptionKey, ReasonInvalidDelay,
 	ReasonHandlerPanicked, ReasonHandlerTimeout, ReasonAbortFailed, ReasonAddressChanged,
-	ReasonLaterCalls, ReasonWrittenDuringRedo, ReasonConditionChanged, ReasonMissingValue,
+	ReasonLaterCalls, ReasonWrittenDuringRedo, ReasonConditionChanged, ReasonMissingValue, ReasonAfterPartialUndo,
 	ReasonResponseTooLarge, ReasonRuleTooCostly, ReasonOutOfFiles, ReasonProxyFailed, ReasonProxiedStatus,
 }
 

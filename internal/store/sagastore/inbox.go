@@ -302,11 +302,10 @@ func (u *unitOfWork) applyIngestion(ctx context.Context, attempt *ingestion) ([]
 // scopeForEvent returns the sagas that ingesting an event requires. A create needs all later ones,
 // because it may be rejected at once.
 func (in *Inbox) scopeForEvent(e *Event, r Reader) loadScope {
-	scope := loadScope{key: e.Aggregate, saga: e.ID, from: e.Version}
-	if in.catalog.kindOf(e) != saga.Create {
-		scope.claimedAt = r.Destination
+	if in.catalog.kindOf(e) == saga.Create { // any earlier saga may have left an effect that stops it
+		return loadScope{key: e.Aggregate, saga: e.ID, from: wholeHistory}
 	}
-	return scope
+	return loadScope{key: e.Aggregate, saga: e.ID, from: e.Version, claimedAt: r.Destination}
 }
 
 // applyRecords applies one consumer's admitted records in order.

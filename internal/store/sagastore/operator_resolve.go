@@ -122,6 +122,13 @@ func (o *Operator) Skip(ctx context.Context, id saga.ID, dest string, dir saga.D
 	})
 }
 
+// StopUndo skips a rejected undo, and the undos that wait for it.
+func (o *Operator) StopUndo(ctx context.Context, id saga.ID, dest string, by Action) error {
+	return o.operate(ctx, id, "stop undoing at "+dest, by, func(_ context.Context, u *unitOfWork, a *saga.Aggregate) error {
+		return a.StopUndo(u.env, id, dest, by.Reason)
+	})
+}
+
 // CompensateSaga compensates a running or completed saga. It returns ErrCancelRejected if the
 // source forbids that; see CompensateRejection.
 func (o *Operator) CompensateSaga(ctx context.Context, id saga.ID, by Action) error {
