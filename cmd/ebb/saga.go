@@ -20,10 +20,11 @@ type sagaCmd struct {
 	List sagaListCmd `cmd:"" group:"Look" help:"List sagas and what they are waiting for, most recent first."`
 	Show sagaShowCmd `cmd:"" group:"Look" help:"Show the steps, attempts and blockers of a saga, or of all sagas for an aggregate."`
 
-	Retry   sagaRetryCmd   `cmd:"" group:"Act on steps" help:"Retry the steps that need action in the selected sagas."`
-	Record  sagaRecordCmd  `cmd:"" group:"Act on steps" help:"Record what became of a call."`
-	Skip    sagaSkipCmd    `cmd:"" group:"Act on steps" help:"End a step without sending it."`
-	SendNow sagaSendNowCmd `cmd:"" group:"Act on steps" help:"Send a call without waiting for its delay."`
+	Retry    sagaRetryCmd    `cmd:"" group:"Act on steps" help:"Retry the steps that need action in the selected sagas."`
+	Record   sagaRecordCmd   `cmd:"" group:"Act on steps" help:"Record what became of a call."`
+	Skip     sagaSkipCmd     `cmd:"" group:"Act on steps" help:"End a step without sending it."`
+	StopUndo sagaStopUndoCmd `cmd:"" group:"Act on steps" help:"Give up a rejected undo and the undos that wait for it, such as a refund."`
+	SendNow  sagaSendNowCmd  `cmd:"" group:"Act on steps" help:"Send a call without waiting for its delay."`
 
 	AcceptConflict  sagaAcceptConflictCmd  `cmd:"" group:"Act on steps" help:"Replace a recorded result with the delivered one that contradicts it."`
 	DismissConflict sagaDismissConflictCmd `cmd:"" group:"Act on steps" help:"Keep a recorded result, and stop reporting its conflict."`
@@ -167,7 +168,7 @@ A call in doubt is retried only if Ebb can look it up or resend it safely. Other
 A pending call only keeps waiting.
 
 A call that its order may not want is retried only if you pass its saga ID or its --code. Those codes are extra_create,
-uncompared, dependency_given_up, create_compensated, later_calls and written_during_redo.
+uncompared, dependency_given_up, create_compensated, after_partial_undo, later_calls and written_during_redo.
 
 Examples:
 

@@ -1,9 +1,11 @@
 package main
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"io"
+	"slices"
 	"strings"
 
 	"github.com/jackc/pgx/v5/pgxpool"
@@ -13,6 +15,7 @@ import (
 	"github.com/ebbline/ebb/internal/ops/explain"
 	"github.com/ebbline/ebb/internal/ops/inspect"
 	"github.com/ebbline/ebb/internal/ops/resolve"
+	"github.com/ebbline/ebb/internal/saga"
 	"github.com/ebbline/ebb/internal/store/sagastore"
 	"github.com/ebbline/ebb/internal/wording/suggest"
 )
@@ -57,6 +60,8 @@ func (sagaKeepCmd) Help() string {
 	return `Dismisses the cancel. Nothing is undone or refunded, and the remaining steps continue. To apply the cancel instead, use
 "ebb saga undo". If the aggregate has several sagas, pass the ID of the one that waits for this decision.
 
+If Ebb has already begun to undo the order, and an undo was rejected, use "ebb saga stop-undo" to keep the rest.
+
 Example:
 
   ebb saga keep 21 --reason "package already shipped"`
@@ -78,11 +83,17 @@ func (f decisionFlags) decide(e *env, conn connFlags, ref string, r resolve.Requ
 	defer s.Close()
 	cfg := inspectConfig(s.Env, s.Store)
 	id, err := inspect.ResolveSaga(e.ctx, cfg, ref, r.Destination, r.Direction)
+	if multiple, ok := errors.AsType[*inspect.MultipleSagasError](err); ok {
+		return cmp.Or(checkKeep(r, multiple.Matches[0]), withSagaChoices(multiple))
+	}
 	if err != nil {
-		return withSagaChoices(err)
+		return err
 	}
 	target, err := s.Store.Views.SagaOf(e.ctx, id)
 	if err != nil {
+		return err
+	}
+	if err := checkKeep(r, target); err != nil {
 		return err
 	}
 	d := bulk.Decision{Saga: id, Request: r}
@@ -106,12 +117,23 @@ func (f decisionFlags) decide(e *env, conn connFlags, ref string, r resolve.Requ
 	return f.awaitSagas(e, s.Pool, s.Store, plan)
 }
 
-// withSagaChoices lists the sagas to choose from if err reports that several match.
-func withSagaChoices(err error) error {
-	multiple, ok := errors.AsType[*inspect.MultipleSagasError](err)
-	if !ok {
-		return err
+// checkKeep returns an error that leads to "ebb saga stop-undo" if r is a Keep, and only that command can keep anything in
+// the aggregate of v.
+func checkKeep(r resolve.Request, v sagastore.SagaView) error {
+	awaitsDecision := func(s *saga.Saga) bool { return s.PendingDecision != "" }
+	if r.Action != explain.Keep || slices.ContainsFunc(v.Aggregate.Sagas, awaitsDecision) {
+		return nil
 	}
+	stop := explain.StopUndoCommand(v.Aggregate)
+	if stop.IsZero() {
+		return nil
+	}
+	return fmt.Errorf("%w, but an undo is blocked; to preview keeping what it holds back, run %s",
+		saga.ErrNoPendingDecision, stop.DryRun().Code())
+}
+
+// withSagaChoices adds the sagas to choose from to the error.
+func withSagaChoices(multiple *inspect.MultipleSagasError) error {
 	var choices strings.Builder
 	for _, s := range multiple.Matches {
 		fmt.Fprintf(&choices, "\n  %s  %s, version %d  %s", s.ID, s.EventType, s.Version, explain.StatusOf(s).Title())
@@ -119,7 +141,7 @@ func withSagaChoices(err error) error {
 			fmt.Fprintf(&choices, ": %s", escape(s.Attention))
 		}
 	}
-	return cmderr.Usage(fmt.Errorf("%w; nothing was changed: specify a saga ID%s", err, choices.String()))
+	return cmderr.Usage(fmt.Errorf("%w; nothing was changed: specify a saga ID%s", multiple, choices.String()))
 }
 
 func printDecision(w io.Writer, d bulk.Decision, target sagastore.SagaView) {

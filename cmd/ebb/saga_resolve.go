@@ -13,6 +13,7 @@ import (
 	"github.com/ebbline/ebb/internal/ops/inspect"
 	"github.com/ebbline/ebb/internal/ops/resolve"
 	"github.com/ebbline/ebb/internal/parse/userfile"
+	"github.com/ebbline/ebb/internal/saga"
 )
 
 // stepFlags holds the arguments and flags of every command that resolves steps. The arguments name one step. Without a
@@ -174,7 +175,8 @@ func (sagaSkipCmd) Help() string {
 A call in doubt may still have an effect.
 
 Skipping an undo leaves its call in effect, and its saga ends as partly undone. If you skip a refund, the customer stays
-charged. If you made the refund yourself, use "ebb saga record manual".
+charged. If you made the refund yourself, use "ebb saga record manual". The undos that waited for a skipped one are then
+sent. To give them up too, use "ebb saga stop-undo".
 
 Filters select the steps that need action, including undos. If --destination names a removed destination, they also select
 its unsent calls.
@@ -187,6 +189,34 @@ Examples:
 
 func (c *sagaSkipCmd) Run(e *env) error {
 	return c.resolve(e, resolve.Request{Action: explain.Skip})
+}
+
+type sagaStopUndoCmd struct {
+	sagaFilter
+	StepDestination string `arg:"" optional:"" name:"destination" help:"Destination that rejected the undo. Omit it to use filters."`
+	bulkFlags
+	connFlags
+}
+
+func (sagaStopUndoCmd) Help() string {
+	return `Use this to keep the money when an undo is refused. For example, a used ticket cannot be voided, and the refund waits for
+that void. Ebb gives up both, so their calls stay in effect and the order ends as partly undone. Undos that do not wait
+for the rejected one are still sent.
+
+A later attempt of the order needs action, because it could charge a second time. Ebb changes nothing if one of the
+undos may already have taken effect. Filters select rejected undos.
+
+Example:
+
+  ebb saga stop-undo 21 tickets --reason "the ticket was scanned"`
+}
+
+func (c *sagaStopUndoCmd) Run(e *env) error {
+	flags := stepFlags{
+		sagaFilter: c.sagaFilter, StepDestination: c.StepDestination, StepDirection: saga.Undo.String(),
+		bulkFlags: c.bulkFlags, connFlags: c.connFlags,
+	}
+	return flags.resolve(e, resolve.Request{Action: explain.StopUndo})
 }
 
 type sagaSendNowCmd struct{ stepFlags }

@@ -62,6 +62,7 @@ func suggestions(text string) map[string][]suggest.Command {
 		"Manual":             resolve(suggest.Manual),
 		"Skip":               resolve(suggest.Skip),
 		"NotNeeded":          resolve(suggest.NotNeeded),
+		"StopUndo":           {suggest.StopUndo(text, "billing")},
 		"SendNow":            {suggest.Resolve(sagaID, "billing", "do", suggest.SendNow)},
 		"AcceptConflict":     resolve(suggest.AcceptConflict),
 		"DismissConflict":    resolve(suggest.DismissConflict),

@@ -48,7 +48,7 @@ func (v confirmView) Button() string {
 
 // Irreversible reports whether the action undoes the aggregate's steps, or gives one up.
 func (v confirmView) Irreversible() bool {
-	return slices.Contains([]explain.Action{explain.Cancel, explain.Compensate, explain.Skip}, v.Action.Action)
+	return slices.Contains([]explain.Action{explain.Cancel, explain.Compensate, explain.Skip, explain.StopUndo}, v.Action.Action)
 }
 
 // newConfirmView returns the page that confirms the plan of a decision.

@@ -760,7 +760,7 @@ components:
                 rejected: { type: integer, description: The number of aggregates that were rejected before the hold began }
                 undone: { type: integer, description: The number of those for which Ebb has sent an undo that succeeded }
                 listRejectedArgs: { type: array, items: { type: string }, description: "The ebb command that lists the rejected ones, without the program name" }
-    ActionType: { enum: [retry, send-now, happened, not-happened, rejected, manual, skip, not-needed, accept-conflict, dismiss-conflict, keep, compensate, cancel] }
+    ActionType: { enum: [retry, send-now, happened, not-happened, rejected, manual, skip, stop-undo, not-needed, accept-conflict, dismiss-conflict, keep, compensate, cancel] }
     Decision:
       type: object
       required: [action, sagaId]

@@ -167,7 +167,9 @@ func (v planView) Warning() string {
 }
 
 // Skips reports whether the plan ends steps without sending them.
-func (v planView) Skips() bool { return v.Form != nil && v.Form.Resolution == explain.Skip }
+func (v planView) Skips() bool {
+	return v.Form != nil && (v.Form.Resolution == explain.Skip || v.Form.Resolution == explain.StopUndo)
+}
 
 func (c *Console) newOperation(r *http.Request) (v planView, err error) {
 	form := &selectionForm{Kept: r.URL.Query(), Entered: r.URL.Query()}

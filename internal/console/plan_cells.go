@@ -63,7 +63,7 @@ func (t *planTable) callsOf(step bulk.PlannedStep) []string {
 		return []string{undo}
 	case bulk.UndoAndDo:
 		return []string{undo, do}
-	case bulk.AlreadyDone, bulk.Reclassify, bulk.Manual, bulk.Record, bulk.Skip, bulk.Unchanged, bulk.StaysInDoubt:
+	case bulk.AlreadyDone, bulk.Reclassify, bulk.Manual, bulk.Record, bulk.Skip, bulk.Unchanged, bulk.StaysInDoubt, bulk.StaysInEffect:
 	}
 	return nil
 }
@@ -141,6 +141,8 @@ func (t *planTable) cellOf(step bulk.PlannedStep) planCell {
 		return planCell{Text: "Apply the new rules"}
 	case bulk.Manual:
 		return planCell{Text: "Left to you", Caution: true}
+	case bulk.StaysInEffect:
+		return planCell{Text: "Stays in effect", Caution: true}
 	case bulk.Record:
 		return planCell{Text: "Record"}
 	case bulk.AlreadyDone:

@@ -67,8 +67,9 @@ type hotel struct {
 
 func startHotel(t *testing.T) hotel { t.Helper(); return startHotelWith(t, "$.what") }
 
-// startHotelWith starts a hotel whose source file reads the event type from the given path.
-func startHotelWith(t *testing.T, typePath string) hotel {
+// startHotelWith starts a hotel whose source file reads the event type from the given path. It has any further
+// destination files too.
+func startHotelWith(t *testing.T, typePath string, further ...string) hotel {
 	t.Helper()
 	h := hotel{stack: stack{sim: harness.StartSim(t)}, t: t, sources: t.TempDir()}
 	dsn := testkit.DB(t, sagastore.Migrate)
@@ -78,6 +79,9 @@ func startHotelWith(t *testing.T, typePath string) hotel {
 	h.writeSource(typePath)
 	h.write(destinations, "room.yaml", roomFile)
 	h.write(destinations, "payment.yaml", paymentFile)
+	for i, file := range further {
+		h.write(destinations, fmt.Sprint("further-", i, ".yaml"), file)
+	}
 	h.Ebb = harness.Start(t, harness.Options{
 		Sim: h.sim, DSN: dsn, Destinations: destinations, Env: []string{"EBB_BY=operator-1"},
 		Slot: testkit.Name(t, "slot"), Args: []string{"--sources", h.sources},

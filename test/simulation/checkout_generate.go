@@ -294,12 +294,21 @@ func (g *checkoutGenerator) act(ctx context.Context, o *order) error {
 
 // drawAction returns any action on any event or step, but most often one on a step that is parked or skipped.
 func (g *checkoutGenerator) drawAction(o *order) story.Move {
+	stuck := stuckSteps(o)
+	isParkedUndo := func(step oracle.Step) bool { return step.Undo && step.State == saga.Parked.String() }
+	if i := slices.IndexFunc(stuck, isParkedUndo); i >= 0 && g.percent(50) {
+		action := explain.StopUndo
+		if stuck[i].Code != string(saga.ReasonRejected) { // no shipped file has a rule for a refused undo
+			action = explain.Rejected
+		}
+		return story.Move{Kind: story.Act, What: string(action), Call: stuck[i].Call}
+	}
 	e := pick(g.dice, o.Events...)
 	if g.percent(50) { // undoing the first event ends the order, and leaves little to find
 		e = o.Events[len(o.Events)-1]
 	}
 	steps := e.Steps
-	if stuck := stuckSteps(o); len(stuck) > 0 && g.percent(75) {
+	if len(stuck) > 0 && g.percent(75) {
 		steps = stuck
 	} else if len(steps) == 0 || g.percent(40) {
 		action := pick(g.dice, explain.Compensate, explain.Compensate, explain.Compensate,

@@ -167,6 +167,10 @@ func (w *world) take(ctx context.Context, o *order, offer oracle.Offer) error {
 		for _, step := range aggregate.Steps {
 			line := oracle.Previewed{Call: w.callOf(step.Saga, step.Destination, step.Direction), Effect: string(step.Effect)}
 			action.Preview = append(action.Preview, line)
+			if step.Effect == bulk.StaysInEffect { // the operator has agreed to give up these undos, and no others
+				skip := oracle.Offer{Call: line.Call, Action: string(explain.Skip)}
+				o.Actions = append(o.Actions, oracle.Action{Offer: skip, Taken: action.Taken})
+			}
 		}
 	}
 	o.Actions = append(o.Actions, action)

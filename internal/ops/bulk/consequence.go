@@ -39,6 +39,9 @@ func describeConsequence(c saga.Consequence) PlannedStep {
 	case saga.CallParks:
 		step.Effect = Manual
 		step.Reason = "it will need action, because " + missing
+	case saga.AttemptParks:
+		step.Effect = Manual
+		step.Reason = "the later attempt is not sent, and will need action, because it could take effect a second time"
 	case saga.CallReleased:
 		step.Reason = "it stops waiting, and is sent in its turn"
 	case saga.CallDropped:

@@ -29,6 +29,7 @@ var rejections = []error{
 	saga.ErrAlreadyCompensated, saga.ErrCompletedManually, saga.ErrNoPendingDecision, saga.ErrNotCreate, sagastore.ErrCancelRejected,
 	saga.ErrReplayOutOfOrder, sagastore.ErrAmbiguousID, sagastore.ErrUnverifiable,
 	saga.ErrRedoWithoutUndo, saga.ErrBeingRedone, saga.ErrCallMoved,
+	saga.ErrUndoNotRejected, saga.ErrUndoInDoubt, saga.ErrDependentInDoubt, saga.ErrUndoStarting,
 	saga.ErrConditionChanged, sagastore.ErrConditionsChosen, sagastore.ErrLongerPause, sagastore.ErrOtherPause,
 	saga.ErrStillNeeded, saga.ErrEffectUnknown, ErrBlocked, ErrEmptyPlan, ErrState, ErrStale, ErrChanged,
 }

@@ -122,7 +122,7 @@ func (p Plan) Transfer(ctx context.Context, pool *pgxpool.Pool, labels map[strin
 				transfer.Noun = label.Undo
 			case UndoLater, UndoAndDo, InDoubt, UndoInDoubt, Reclassify:
 				return Transfer{}, nil
-			case AlreadyDone, Manual, Record, Skip, Unchanged, StaysInDoubt:
+			case AlreadyDone, Manual, Record, Skip, Unchanged, StaysInDoubt, StaysInEffect:
 				continue
 			}
 			kinds[PlannedSteps{Destination: step.Destination, Effect: step.Effect}] = true

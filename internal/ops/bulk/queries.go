@@ -26,6 +26,9 @@ func (p *planner) query() string {
 	if p.resolution.Action == explain.NotNeeded {
 		return givenUpQuery(p.predicate)
 	}
+	if p.resolution.Action == explain.StopUndo {
+		return stepsQuery(isRejectedUndo + p.predicate.Steps())
+	}
 	if p.resolution.Action == explain.SendNow {
 		const canSendNow = "(t.asleep OR t.state = 'PARKED' AND t.reason_code = 'invalid_delay')"
 		return stepsQuery(canSendNow + p.predicate.Steps())
@@ -59,7 +62,7 @@ const sagaSteps = "ebb.steps t JOIN ebb.sagas o ON o.id = t.saga_id JOIN ebb.eve
 // a retry after an outage would charge an order twice, or ship one that is unpaid.
 var retriedOnlyByName = []saga.ReasonCode{
 	saga.ReasonUncompared, saga.ReasonExtraCreate, saga.ReasonDependencyGivenUp, saga.ReasonCreateCompensated,
-	saga.ReasonLaterCalls, saga.ReasonWrittenDuringRedo,
+	saga.ReasonLaterCalls, saga.ReasonWrittenDuringRedo, saga.ReasonAfterPartialUndo,
 }
 
 // retryQuery also selects a step whose unmatched response is being looked up, which can take hours.

@@ -13,7 +13,8 @@ import (
 type Action string
 
 // Action values. Those before Keep apply to a step, and the rest to a saga. Retry and Skip also apply to the
-// whole saga of an extra create or an uncompared event, and Retry to that of an event written during a redo.
+// whole saga of an extra create or an uncompared event, and Retry to that of an event written during a redo or an
+// attempt that follows a partial undo.
 const (
 	Retry           Action = "retry"
 	SendNow         Action = "send-now"
@@ -22,6 +23,7 @@ const (
 	Rejected        Action = "rejected"
 	Manual          Action = "manual"
 	Skip            Action = "skip"
+	StopUndo        Action = "stop-undo"
 	NotNeeded       Action = "not-needed"
 	AcceptConflict  Action = "accept-conflict"
 	DismissConflict Action = "dismiss-conflict"
@@ -70,7 +72,8 @@ func AllowedActions(v sagastore.SagaView, labels map[string]wording.Labels, stor
 	if s.PendingDecision != "" {
 		return slices.Concat(keep, undo, stored, parked, others)
 	}
-	return slices.Concat(stored, wholeEventActions(a, s, parked), sendDespiteRedoActions(s, parked), parked, others, undo)
+	onWholeEvent := slices.Concat(wholeEventActions(a, s, parked), sendDespiteRedoActions(s, parked), sendLaterAttemptActions(s, parked))
+	return slices.Concat(stored, onWholeEvent, parked, others, undo)
 }
 
 // isStoppedOnlyByNotices reports whether the saga has parked steps, none of which is a reason to undo it (T6).
@@ -80,8 +83,10 @@ func isStoppedOnlyByNotices(s *saga.Saga) bool {
 }
 
 // mayJustifyUndo reports whether a parked step can be a reason to undo its saga. A notice is none, unless a cancel
-// has parked it.
-func mayJustifyUndo(t *saga.Step) bool { return !t.IsNotice() || t.Code == saga.ReasonCanceledFirst }
+// or an earlier attempt has parked it.
+func mayJustifyUndo(t *saga.Step) bool {
+	return !t.IsNotice() || t.Code == saga.ReasonCanceledFirst || t.Code == saga.ReasonAfterPartialUndo
+}
 
 // wholeEventActions returns the actions on all parked steps of an event that may have to make no calls, most useful first.
 // ofSteps holds the actions that those steps allow.
@@ -137,6 +142,12 @@ func stepActions(a *saga.Aggregate, env saga.Env, s *saga.Saga, t *saga.Step, la
 	add(Retry, retryCommand(a, s, t), err)
 	if err == nil && !t.Pending() && !t.Code.LacksBasis() && t.Code != saga.ReasonWrittenDuringRedo {
 		out[0].Resends = words.noun()
+	}
+	if t.Dir == saga.Undo && t.State == saga.Parked {
+		words.waitingUndos = a.UndosWaitingFor(t)
+	}
+	if len(words.waitingUndos) > 0 { // otherwise a skip does the same
+		add(StopUndo, suggest.StopUndo(ref, t.Dest), a.Clone().StopUndo(env, s.ID, t.Dest, ""))
 	}
 	if t.CanSendNow() {
 		add(SendNow, resolve(suggest.SendNow), a.Clone().SendNow(env, s.ID, t.Dest))

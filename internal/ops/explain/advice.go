@@ -82,6 +82,9 @@ func (x *explainer) parkedAdvice(t sagastore.StepView) suggest.Fix {
 	if x.saga.MayBeDuplicate(t.Step) && x.allows(t, Retry) {
 		return x.wholeEventAdvice(t)
 	}
+	if isParkedAsLaterAttempt(t.Step) && !t.InDoubt() && x.allows(t, Retry) {
+		return x.laterAttemptAdvice()
+	}
 	if t.AsksIfStillNeeded() {
 		return x.stillNeededAdvice(t)
 	}
@@ -102,6 +105,9 @@ func (x *explainer) parkedAdvice(t sagastore.StepView) suggest.Fix {
 	}
 	answers = append(answers, x.pendingDependencyAnswers(t)...)
 	choice := suggest.Ask(x.question(t), answers[0], answers[1], answers[2:]...)
+	if x.protectsOwedCall() && x.allows(t, StopUndo) {
+		return x.evidence().WithChoice(choice).AddNote("first collect what is owed, because Ebb undoes the rest unless you stop undoing")
+	}
 	if x.protectsOwedCall() {
 		return x.evidence().WithChoice(choice).AddNote("first collect what is owed, because any answer lets Ebb undo the rest")
 	}
@@ -223,6 +229,8 @@ func (x *explainer) condition(t sagastore.StepView, action Action) string {
 		return t.Dest + " declined it"
 	case Manual:
 		return "you have made the " + x.callNoun(t) + " yourself"
+	case StopUndo:
+		return x.stopUndoCondition(t)
 	case NotNeeded:
 		return "the " + x.noun() + " no longer needs it"
 	case Compensate:
@@ -276,6 +284,8 @@ func (x *explainer) skipCondition(t sagastore.StepView) string {
 	switch {
 	case t.HasPriorSuccess():
 		return t.Dest + " still has the result from before the resend"
+	case x.allows(t, StopUndo):
+		return x.skipAloneCondition(t)
 	case t.Dir == saga.Undo:
 		return "you give up on it, and " + t.Dest + " may stay in effect"
 	case t.InDoubt() && x.mayNeverSucceed(t):

@@ -1,6 +1,8 @@
 package explain
 
 import (
+	"slices"
+
 	"github.com/ebbline/ebb/internal/saga"
 	"github.com/ebbline/ebb/internal/store/sagastore"
 	"github.com/ebbline/ebb/internal/wording"
@@ -33,6 +35,10 @@ func compensateAction(a *saga.Aggregate, s *saga.Saga) AvailableAction {
 	}
 	if s.OutlivesCreate && s.PendingDecision == "" { // it usually has no completed steps
 		action.Title = "Undo this event too"
+	}
+	if slices.ContainsFunc(s.Steps, isParkedAsLaterAttempt) && s.PendingDecision == "" {
+		action.Title = "Drop the new attempt"
+		action.Description = "Ebb makes no more calls for it, and tells your service that it is undone. This cannot be reversed."
 	}
 	return action
 }
@@ -68,6 +74,8 @@ type stepWords struct {
 	labels wording.Labels
 	// ifNotHappened is the state that the step would have after NotHappened. Only that action's description needs it.
 	ifNotHappened saga.StepState
+	// waitingUndos holds the destinations whose undos wait for the step, if it is a parked undo.
+	waitingUndos []string
 }
 
 // callNoun returns the word for a destination's call in a direction, such as "refund".
@@ -102,6 +110,8 @@ func (w stepWords) describe(action Action) (title, description string) {
 			description += " Ebb's own request may have taken effect too, or still may. Check it at " + name + ", and then dismiss the conflict."
 		}
 		return "Record a manual " + noun, description
+	case StopUndo:
+		return w.stopUndo()
 	case NotNeeded:
 		return "Record the " + noun + " as no longer needed", "Ebb stops reporting it as missing, and sends the steps that depend on it."
 	default:
@@ -110,6 +120,9 @@ func (w stepWords) describe(action Action) (title, description string) {
 }
 
 func (w stepWords) skip() (title, description string) {
+	if len(w.waitingUndos) > 0 {
+		return "Skip the " + w.noun(), w.afterSkip() + " Ebb then goes on to undo " + wording.List(w.waitingUndos) + "."
+	}
 	if !w.saga.SkipGivesUp(w.step) {
 		return "Skip the " + w.noun(), w.afterSkip()
 	}
@@ -128,6 +141,8 @@ func (w stepWords) retry() (title, description string) {
 		return "Send the second " + w.noun(), "Ebb sends the second event as a change. " + t.Dest + " may then act a second time."
 	case t.Code == saga.ReasonUncompared:
 		return "Send the " + w.noun(), "Ebb treats the event as new. If it is a repeat, " + t.Dest + " may act a second time."
+	case t.Code == saga.ReasonAfterPartialUndo:
+		return "Send the " + w.noun(), "Ebb sends it although the earlier attempt was only partly undone. " + t.Dest + " may act a second time."
 	case t.Code == saga.ReasonCanceledFirst:
 		return "Send the " + w.noun(), "Ebb treats the event as new, and ignores the earlier cancel."
 	case t.Code == saga.ReasonCreateCompensated:

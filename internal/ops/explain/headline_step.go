@@ -200,6 +200,8 @@ func (f stepFacts) obstacle(code saga.ReasonCode) wording.Headline {
 		return say("Canceled before it was created", name+" has not been called, because the cancel may be meant for it")
 	case saga.ReasonExtraCreate:
 		return say("Created twice", "The second event has not been sent")
+	case saga.ReasonAfterPartialUndo:
+		return laterAttemptHeadline
 	case saga.ReasonUncompared:
 		return say("Possible repeat", "The event has not been sent, because Ebb cannot tell whether it repeats an earlier one")
 	case saga.ReasonCreateCompensated:

@@ -47,7 +47,7 @@ func Recommend(v sagastore.SagaView, actions []AvailableAction) int {
 	switch {
 	case HasUnknownOutcome(*t) && onStep(Happened) >= 0:
 		return onStep(Happened)
-	case t.Code == saga.ReasonCanceledFirst && onSaga(Compensate) >= 0:
+	case (t.Code == saga.ReasonCanceledFirst || t.Code == saga.ReasonAfterPartialUndo) && onSaga(Compensate) >= 0:
 		return onSaga(Compensate)
 	case t.Code == saga.ReasonCanceledFirst:
 		return onStep(Skip)

@@ -71,6 +71,8 @@ func performAction(ctx context.Context, pool *pgxpool.Pool, store *sagastore.Sto
 		return store.Operator.ResolveManually(ctx, id, m.Destination, dir, "ticket 7", sagastore.Resolution{UndoMode: saga.UndoBroken}, by)
 	case explain.Skip:
 		return store.Operator.Skip(ctx, id, m.Destination, dir, by)
+	case explain.StopUndo:
+		return store.Operator.StopUndo(ctx, id, m.Destination, by)
 	case explain.Keep:
 		return store.Operator.KeepPastPivot(ctx, id, by)
 	default:

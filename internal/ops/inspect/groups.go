@@ -18,7 +18,8 @@ import (
 )
 
 // WholeEventSQL is saga.ReasonCode.ParksWholeEvent for the step t.
-const WholeEventSQL = `t.reason_code IN ('` + string(saga.ReasonUncompared) + `', '` + string(saga.ReasonExtraCreate) + `')`
+const WholeEventSQL = `t.reason_code IN ('` + string(saga.ReasonUncompared) + `', '` + string(saga.ReasonExtraCreate) + `', '` +
+	string(saga.ReasonAfterPartialUndo) + `')`
 
 // groupsSQL groups the steps that require operator action or keep failing, and the cancels that await a
 // decision. Each group has an example: its oldest saga, preferring one in doubt, whose advice is more cautious.

@@ -33,8 +33,8 @@ var (
 // Request is an operator's decision.
 type Request struct {
 	Action explain.Action `json:"action"`
-	// Destination and Direction (do by default, or undo) name the step. Keep and Compensate apply
-	// to the whole saga and take neither.
+	// Destination and Direction (do or undo) name the step. The default is do, except for StopUndo.
+	// Keep and Compensate apply to the whole saga and take neither.
 	Destination string `json:"destination"`
 	Direction   string `json:"direction"`
 	// Reference refers to the record of manual work, such as a ticket. Manual requires it.
@@ -54,6 +54,8 @@ func (r Request) Validate() error {
 		problem = string(r.Action) + " applies to the whole saga and takes no destination or direction"
 	case r.Action == explain.SendNow && r.Direction == saga.Undo.String():
 		problem = "an undo has no delay"
+	case r.Action == explain.StopUndo && r.Direction == saga.Do.String():
+		problem = "undoing can be stopped only at an undo"
 	case r.Action == explain.Manual && strings.TrimSpace(r.Reference) == "":
 		problem = "a reference to the manual work is required, such as a ticket number"
 	case suggest.IsPlaceholder(r.Reference):
@@ -72,6 +74,9 @@ func (r Request) Validate() error {
 
 // StepDirection returns the direction of the step that the request names, or ErrInvalid.
 func (r Request) StepDirection() (saga.Direction, error) {
+	if r.Action == explain.StopUndo && r.Direction == "" {
+		return saga.Undo, nil
+	}
 	dir, err := saga.ParseDirection(cmp.Or(r.Direction, saga.Do.String()))
 	if err != nil {
 		return 0, fmt.Errorf("%w: %w", ErrInvalid, err)
@@ -87,6 +92,7 @@ var verdicts = map[explain.Action]string{
 	explain.AcceptConflict:  "takes the conflicting result",
 	explain.Manual:          "was completed manually",
 	explain.Skip:            "is skipped",
+	explain.StopUndo:        "is given up, with the undos that wait for it",
 	explain.NotNeeded:       "is no longer needed",
 	explain.SendNow:         "is sent without its delay",
 	explain.DismissConflict: "keeps its result despite the conflict",
@@ -100,6 +106,7 @@ var titles = map[explain.Action]string{
 	explain.Manual:          "Record %s as completed manually",
 	explain.NotNeeded:       "Record %s as no longer needed",
 	explain.Skip:            "Skip %s",
+	explain.StopUndo:        "Stop undoing at %s",
 	explain.SendNow:         "Send %s now",
 	explain.AcceptConflict:  "Accept the conflicting result of %s",
 	explain.DismissConflict: "Dismiss the conflict of %s",
@@ -156,6 +163,8 @@ func Apply(ctx context.Context, store *sagastore.Store, id saga.ID, r Request, b
 		return store.Operator.AcceptConflict(ctx, id, r.Destination, dir, endpoint.NewReviser(endpoint.StoreOf(store)), by)
 	case explain.Skip:
 		return store.Operator.Skip(ctx, id, r.Destination, dir, by)
+	case explain.StopUndo:
+		return store.Operator.StopUndo(ctx, id, r.Destination, by)
 	case explain.SendNow:
 		return store.Operator.SendNow(ctx, id, r.Destination, by)
 	case explain.NotNeeded:

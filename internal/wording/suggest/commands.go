@@ -110,6 +110,11 @@ func Resolve(sagaID, destination, direction string, v Verdict) Command {
 	return c.withReason().withStake(final)
 }
 
+// StopUndo gives up a rejected undo, and the undos that wait for it.
+func StopUndo(sagaID, destination string) Command {
+	return command("saga stop-undo", sagaID, destination).withReason().withStake(final)
+}
+
 // ResolveAll records a verdict on parked steps.
 func ResolveAll(s Steps, v Verdict) Command {
 	return verdictCommand(v).withSteps(s).withReason().withStake(final)

@@ -23,7 +23,8 @@ func (o *Order) CheckPage(p Page) *Violation {
 		return o.Violation("T5/retry-not-offered", "a retry of the %s would work, but is not offered", p.Retryable[0])
 	}
 	for _, c := range p.UndoAdvised {
-		if o.file(c).IsNotice() && o.Step(c).Code != "canceled_first" { // that question is about the event
+		isAboutEvent := o.Step(c).Code == "canceled_first" || o.Step(c).Code == "after_partial_undo"
+		if o.file(c).IsNotice() && !isAboutEvent {
 			return o.Violation("T6/undo-advised-for-notice", "the %s is a notice, but its advice is to undo the event", c)
 		}
 	}
@@ -61,6 +62,9 @@ func (o *Order) CheckPreview() *Violation {
 	for _, line := range a.Preview {
 		isPromised := line.Effect == "undo" || line.Effect == "call" && o.isStillWanted(line.Call)
 		wasSent := slices.ContainsFunc(sent, func(r Request) bool { return r.Call == line.Call })
+		if line.Effect == "stays in effect" && wasSent {
+			return o.Violation("T5/given-up-but-sent", "the preview of %s gives up the %s, which was sent", a.Action, line.Call)
+		}
 		if isPromised && !wasSent && o.HasEnded() {
 			return o.Violation("T5/previewed-but-not-sent", "the preview of %s has the %s, which was not sent", a.Action, line.Call)
 		}

@@ -16,7 +16,8 @@ var (
 	// continues matches the commands that resume the calls of an order's plan.
 	continues = regexp.MustCompile(`^ebb (saga retry .*--destination |destination resume )`)
 	// decides matches all commands that move or abandon money.
-	decides = regexp.MustCompile(`^ebb saga (retry|cancel|record|answer|skip|send-now|keep|undo|undo-held|(accept|dismiss)-conflict) ` +
+	decides = regexp.MustCompile(`^ebb saga (retry|cancel|record|answer|skip|stop-undo|send-now|keep|undo|undo-held) ` +
+		`|^ebb saga (accept|dismiss)-conflict ` +
 		`|^ebb (dlq (retry|dismiss)|replay|source backfill|(destination|operation) resume) ` +
 		`|^ebb apply .*--prune\b| --(accept-loss|nothing-lost|takeover|foreign-results|backfill|force)\b`)
 	quoted = regexp.MustCompile("`(ebb [^`]+)`")
