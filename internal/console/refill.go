@@ -71,6 +71,10 @@ func (f *pageForm) detach(page *html.Node) {
 		}
 	}
 	removeAttribute(f.node, "aria-labelledby")
+	for _, n := range elements(f.node, atom.H3) { // the heading above it stays behind
+		n.DataAtom = atom.H2
+		n.Data = atom.H2.String()
+	}
 	for _, n := range elements(f.node, atom.Details, atom.Button) {
 		if n.DataAtom == atom.Details || attribute(n, "popovertarget") != "" {
 			n.Parent.RemoveChild(n)

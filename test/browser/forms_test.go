@@ -21,6 +21,12 @@ func (b *tab) choose(answer string) {
 	b.until(fmt.Sprintf("[...document.querySelectorAll('[type=radio][value=%s]')].some(e => !e.click())", answer), answer+" is chosen")
 }
 
+// paste enters text that has no keys on a keyboard.
+func (b *tab) paste(selector, text string) {
+	b.t.Helper()
+	b.until(fmt.Sprintf("[...document.querySelectorAll(%q)].some(e => e.value = %q)", selector, text), selector+" has the text")
+}
+
 func TestConsole_KeepsRefusedFilter(t *testing.T) {
 	t.Parallel()
 	s, _, lost := loseSecondResponse(t)
@@ -49,13 +55,13 @@ func TestConsole_KeepsRefusedConfirmation(t *testing.T) {
 	b := openTab(t, s.API())
 	b.expect(http.StatusBadRequest)
 	b.open("/aggregates/order/" + paid + "/cancel")
-	b.fill("#confirm [name=reason]", "ticket\u200b42")
+	b.paste("#confirm [name=reason]", "ticket\u200b42")
 	b.click("#start")
 	b.waitText("#problem", "printable characters")
 	require.Equal(t, "ticket\u200b42", b.value(invalid))
 	b.checkPage("refused-confirmation")
 
-	b.fill(invalid, "ticket\u00a042")
+	b.paste(invalid, "ticket\u00a042")
 	b.click("#start")
 	b.waitText("h1 .pill", "Undone")
 	b.waitText("#activity", "ticket 42")

@@ -17,6 +17,7 @@ import (
 	"github.com/ebbline/ebb/internal/ops/explain"
 	"github.com/ebbline/ebb/internal/saga"
 	"github.com/ebbline/ebb/internal/store/sagastore"
+	"github.com/ebbline/ebb/internal/wording"
 	"github.com/ebbline/ebb/internal/wording/suggest"
 )
 
@@ -48,7 +49,7 @@ type Request struct {
 
 // Validate returns ErrInvalid if the request lacks a field, or has one that its action ignores.
 func (r Request) Validate() error {
-	var problem string
+	var field, problem string
 	switch succeeded := r.Action == explain.Happened || r.Action == explain.Manual; {
 	case (r.Action == explain.Keep || r.Action == explain.Compensate) && r.Destination+r.Direction != "":
 		problem = string(r.Action) + " applies to the whole saga and takes no destination or direction"
@@ -57,8 +58,10 @@ func (r Request) Validate() error {
 	case r.Action == explain.StopUndo && r.Direction == saga.Do.String():
 		problem = "undoing can be stopped only at an undo"
 	case r.Action == explain.Manual && strings.TrimSpace(r.Reference) == "":
+		field = "reference"
 		problem = "a reference to the manual work is required, such as a ticket number"
 	case suggest.IsPlaceholder(r.Reference):
+		field = "reference"
 		problem = "the reference is still the placeholder " + r.Reference + "; replace it with a ticket number or transaction ID"
 	case r.Action != explain.Manual && r.Reference != "":
 		problem = "reference applies only to a step that was completed manually"
@@ -69,7 +72,7 @@ func (r Request) Validate() error {
 	default:
 		return nil
 	}
-	return fmt.Errorf("%w: %s", ErrInvalid, problem)
+	return &wording.FieldError{Field: field, Err: fmt.Errorf("%w: %s", ErrInvalid, problem)}
 }
 
 // StepDirection returns the direction of the step that the request names, or ErrInvalid.
