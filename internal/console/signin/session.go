@@ -75,6 +75,7 @@ func (g *Gate) signOut(w http.ResponseWriter, r *http.Request, u *users) {
 		}
 	}
 	setCookie(w, sessionCookie, "", -1, isFromHTTPS(r))
+	w.Header().Set("Clear-Site-Data", `"cache"`) // despite no-store, a browser keeps pages in memory for Back
 	text := "To sign in again, you need your token."
 	if u.OpenID != nil {
 		text = "You may still be signed in at your identity provider."
