@@ -27,6 +27,7 @@ type callsView struct {
 	inspect.CallPage
 	Traffic inspect.Traffic `json:"traffic"`
 	Input   callsInput      `json:"-"`
+	Pager   pager           `json:"-"`
 
 	destination string
 	labels      wording.Labels
@@ -62,6 +63,11 @@ func (c *Console) recentCalls(r *http.Request) (callsView, error) {
 	if err != nil {
 		return v, err
 	}
+	var next string
+	if !v.Next.IsZero() {
+		next = v.Next.Format(time.RFC3339Nano)
+	}
+	v.Pager = newPager(r.URL, "before", next)
 	v.Traffic, err = inspect.ReadTraffic(r.Context(), c.StatusConfig, v.destination, period, maxChartedCalls)
 	return v, err
 }
@@ -75,14 +81,6 @@ func (v callsView) path(in callsInput) string {
 // FirstPage returns the path that lists the latest calls of a group, or of all if it is empty.
 func (v callsView) FirstPage(only string) string {
 	return v.path(callsInput{Only: only, Range: v.Input.Range}) + "#calls"
-}
-
-// NextPage returns the path that lists earlier calls, or "".
-func (v callsView) NextPage() string {
-	if v.Next.IsZero() {
-		return ""
-	}
-	return v.path(callsInput{Only: v.Input.Only, Range: v.Input.Range, Before: v.Next.Format(time.RFC3339Nano)}) + "#calls"
 }
 
 // RangeLinks returns a link for each period that the charts can show.

@@ -25,7 +25,9 @@ type chip struct {
 // the query rather than from a list of known filters, so that no filter can be in force unseen.
 func chipsOf(page *url.URL, except ...string) []chip {
 	query := page.Query()
-	maps.DeleteFunc(query, func(name string, values []string) bool { return values[0] == "" || name == "after" })
+	query.Del("after")
+	query.Del(trailParameter)
+	maps.DeleteFunc(query, func(_ string, values []string) bool { return values[0] == "" })
 	var chips []chip
 	for _, name := range slices.Sorted(maps.Keys(query)) {
 		if slices.Contains(except, name) {

@@ -33,6 +33,7 @@ var formDecoder, formEncoder = func() (*form.Decoder, *form.Encoder) {
 func readQuery(r *http.Request, in any) error {
 	values, err := url.ParseQuery(r.URL.RawQuery) // URL.Query would drop malformed pairs
 	if err == nil {
+		values.Del(trailParameter) // only a pager reads it
 		err = decodeForm(in, values)
 	}
 	if err != nil {
