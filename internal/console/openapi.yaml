@@ -831,6 +831,17 @@ components:
                     storedUndo: { type: string, description: "The undo request that a resolution stores, which is sent if the saga is compensated later" }
         totals: { type: array, items: { type: object, required: [aggregates], properties: { aggregates: { type: integer }, currency: { type: string }, amount: { type: string } } } }
         notes: { type: array, items: { type: string }, description: Sentences about an answer sheet }
+        laterEvents:
+          type: array
+          description: The events that have followed the creates which a cancel undoes
+          items:
+            type: object
+            required: [type, effect, events, aggregates]
+            properties:
+              type: { type: string }
+              effect: { type: string, description: What the cancel does to the event's calls }
+              events: { type: integer }
+              aggregates: { type: array, items: { type: string }, description: Each as SOURCE/ID }
         seconds: { type: integer, description: Minimum duration at the current rate limits }
     Operation:
       type: object

@@ -6,6 +6,7 @@ import (
 	"net/http"
 	"slices"
 	"strconv"
+	"time"
 
 	"github.com/ebbline/ebb/internal/console/signin"
 	"github.com/ebbline/ebb/internal/ops/bulk"
@@ -108,8 +109,11 @@ func (c *Console) operation(r *http.Request) (p bulk.Progress, err error) {
 // operationView is an operation's progress, with some of its items.
 type operationView struct {
 	bulk.Progress
-	Groups []itemGroup
-	Table  itemTable
+	Groups    []itemGroup
+	Table     itemTable
+	Remaining remainingOrders
+	// KeptAt is when an operator chose to keep the orders that a cancel has left in effect, or zero.
+	KeptAt time.Time
 }
 
 // maxSampleItems is the number of items in each state that an operation's page lists.
@@ -117,6 +121,14 @@ const maxSampleItems = 10
 
 func (c *Console) operationPage(r *http.Request) (v operationView, err error) {
 	v.Progress, err = c.operation(r)
+	if err != nil {
+		return v, err
+	}
+	v.Remaining, err = c.remainingOrders(r.Context(), v.ID)
+	if err != nil {
+		return v, err
+	}
+	v.KeptAt, err = bulk.LossAcceptedAt(r.Context(), c.Pool, v.Operation)
 	if err != nil {
 		return v, err
 	}
@@ -237,8 +249,10 @@ func (c *Console) startOperation(r *http.Request, in planInput, by sagastore.Act
 // operationResult returns the operation's current state as the result of an action.
 func (c *Console) operationResult(r *http.Request, id int64) (actionResult, error) {
 	o, err := bulk.Get(r.Context(), c.Pool, id)
-	return actionResult{Result: o, Page: fmt.Sprintf("/operations/%d", id)}, err
+	return actionResult{Result: o, Page: operationPath(id)}, err
 }
+
+func operationPath(id int64) string { return fmt.Sprintf("/operations/%d", id) }
 
 var operationChanges = map[string]bulk.Change{"pause": bulk.Pause, "resume": bulk.Resume, "stop": bulk.Stop, "accept-loss": bulk.AcceptLoss}
 

@@ -136,7 +136,13 @@ func remediesOf(f inspect.Finding, operator bool) []remedy {
 	switch f.Code {
 	case inspect.DeadLettersOpen, inspect.CancelUnmatched:
 		return []remedy{{"Review…", "/deadletters"}}
-	case inspect.SagaParked, inspect.SagaRetrying, inspect.CancelSkipped:
+	case inspect.CancelSkipped:
+		title := "Review…"
+		if operator {
+			title = "Keep or cancel…"
+		}
+		return []remedy{{title, operationPath(f.Impact.Operation)}}
+	case inspect.SagaParked, inspect.SagaRetrying:
 		return []remedy{{"Review…", aggregatePath(f.Impact.OldestSource, f.Impact.OldestID)}}
 	case inspect.DestinationPaused, inspect.DestinationHeld, inspect.DestinationFailing, inspect.DestinationBehind:
 		return []remedy{{"View calls", destination}}

@@ -14,6 +14,7 @@ import (
 
 	"github.com/ebbline/ebb/internal/ops/inspect"
 	"github.com/ebbline/ebb/internal/ops/resolve"
+	"github.com/ebbline/ebb/internal/process/pgsession"
 	"github.com/ebbline/ebb/internal/saga"
 	"github.com/ebbline/ebb/internal/store/sagastore"
 )
@@ -307,7 +308,9 @@ func SkippedCancels(ctx context.Context, pool *pgxpool.Pool, id int64) ([]string
 	if Action(o.Action) != Cancel || o.State == Running || o.State == Paused {
 		return nil, fmt.Errorf("operation %d is not a cancel that has ended: %w", id, ErrState)
 	}
-	const sql = "SELECT i.aggregate_type || '/' || i.aggregate_id " + sagastore.SkippedCancelsSQL + " AND o.id = $1 ORDER BY i.number"
+	// An aggregate has a second item if a second create waits.
+	const sql = "SELECT i.aggregate_type || '/' || i.aggregate_id " + sagastore.SkippedCancelsSQL +
+		" AND o.id = $1 GROUP BY 1 ORDER BY min(i.number)"
 	rows, _ := pool.Query(ctx, sql, id) // CollectRows returns the error
 	skipped, err := pgx.CollectRows(rows, pgx.RowTo[string])
 	if err != nil {
@@ -316,17 +319,41 @@ func SkippedCancels(ctx context.Context, pool *pgxpool.Pool, id int64) ([]string
 	return skipped, nil
 }
 
-// AcceptLoss gives up on an operation's [SkippedCancels], so that the status omits them. It may return
-// that function's errors, ErrEmptyPlan or sagastore.ErrNoReason.
+// AcceptLoss gives up on an operation's [SkippedCancels], so that the status omits them. It does nothing if
+// that has been done. It may return that function's errors, ErrEmptyPlan or sagastore.ErrNoReason.
 func AcceptLoss(ctx context.Context, pool *pgxpool.Pool, id int64, by sagastore.Action) error {
 	skipped, err := SkippedCancels(ctx, pool, id)
 	if err != nil {
 		return err
 	}
-	if len(skipped) == 0 {
-		return ErrEmptyPlan
+	return pgx.BeginFunc(ctx, pool, func(tx pgx.Tx) error {
+		o := Operation{ID: id}
+		if err := tx.QueryRow(ctx, "SELECT created_at FROM ebb.operations WHERE id = $1 FOR UPDATE", id).Scan(&o.CreatedAt); err != nil {
+			return fmt.Errorf("operation %d: %w", id, err)
+		}
+		accepted, err := LossAcceptedAt(ctx, tx, o)
+		switch {
+		case err != nil:
+			return err
+		case !accepted.IsZero():
+			return nil
+		case len(skipped) == 0:
+			return ErrEmptyPlan
+		}
+		return sagastore.AcceptLoss(ctx, tx, "operation", fmt.Sprint(id), by)
+	})
+}
+
+// LossAcceptedAt returns when [AcceptLoss] was called for the operation, or the zero time.
+func LossAcceptedAt(ctx context.Context, db pgsession.Database, o Operation) (time.Time, error) {
+	at, err := sagastore.LossAcceptedAt(ctx, db, "operation", fmt.Sprint(o.ID))
+	if err != nil {
+		return time.Time{}, err
 	}
-	return sagastore.AcceptLoss(ctx, pool, "operation", fmt.Sprint(id), by)
+	if !at.After(o.CreatedAt) { // after a restore, another operation may have had the ID
+		return time.Time{}, nil
+	}
+	return at, nil
 }
 
 func changeState(ctx context.Context, pool *pgxpool.Pool, id int64, to State, by sagastore.Action, from ...State) error {

@@ -122,6 +122,8 @@ type Impact struct {
 	// Hold is set for a compensation hold.
 	Hold *Hold `json:"hold,omitempty"`
 
+	// Operation is the bulk cancel that has skipped the aggregates, or zero.
+	Operation int64 `json:"-"`
 	// Filter selects the aggregates. It is zero if they have no saga.
 	Filter Filter `json:"-"`
 	// Reason is the technical detail of one of the steps. It may contain rule text.

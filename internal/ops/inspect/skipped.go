@@ -54,6 +54,7 @@ func scanSkippedCancels(row pgx.CollectableRow) (Finding, error) {
 		members = append(members, member{key: key, sagas: sagas[i : i+1]})
 	}
 	c.Impact.setMembers(members)
+	c.Impact.Operation = operation
 	c.Since = c.Since.UTC()
 	c.Impact.Source = c.Impact.OldestSource
 	aggregates := explain.Count(int(c.Impact.Aggregates), []string{c.Impact.OldestSource})
