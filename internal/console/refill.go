@@ -92,6 +92,9 @@ func (f *pageForm) controls() []*html.Node {
 // fill enters values into the form. It returns those that have no field.
 func (f *pageForm) fill(values url.Values) (others url.Values) {
 	others = maps.Clone(values)
+	for _, n := range elements(f.node, atom.Button) {
+		others.Del(attribute(n, "name"))
+	}
 	filled := map[string]int{} // several fields may have the same name
 	for _, n := range f.controls() {
 		name := attribute(n, "name")

@@ -29,6 +29,7 @@ type refusedView struct {
 	Label   string
 	Message template.HTML
 	Chips   []chip // the filters that have no field
+	HadFile bool   // a page cannot choose a file for the user
 }
 
 // newRefusedView returns the form that has submitted r, or nil if it cannot be shown again.
@@ -60,8 +61,9 @@ func (c *Console) newRefusedView(r *http.Request, refused refusal) *refusedView 
 		fields := slices.DeleteFunc(slices.Collect(maps.Keys(values)), others.Has)
 		v.Chips = chipsOf(r.URL, fields...)
 	}
-	if refused.field == "sheet" && r.MultipartForm != nil && len(r.MultipartForm.File) > 0 {
-		refused.field = sheetFileField
+	if r.URL.Path == sheetPlanPath {
+		v.HadFile = r.MultipartForm != nil && len(r.MultipartForm.File) > 0
+		refused.field = sheetField(refused.field, v.HadFile)
 	}
 	v.Label = form.mark(refused.field, refused.message())
 	if v.Label == "" {
@@ -73,6 +75,17 @@ func (c *Console) newRefusedView(r *http.Request, refused refusal) *refusedView 
 		return nil
 	}
 	return v
+}
+
+// sheetField returns the field of the answer sheet's form that supplies a field of a decision.
+func sheetField(field string, hadFile bool) string {
+	switch {
+	case field == "status":
+		return "responseStatus"
+	case field == "sheet" && hadFile:
+		return sheetFileField
+	}
+	return field
 }
 
 // submitted returns the fields of a form or of a query, as text that a page can show.

@@ -244,6 +244,22 @@ func TestConflict_KeepsResponseAndLeadsToOrder(t *testing.T) {
 	}
 }
 
+func TestRefusedSheet_ComesBackWithItsForm(t *testing.T) {
+	t.Parallel()
+	b := setup(t)
+	b.inDoubt()
+	const mistaken = "question,answer\nq1,perhaps\n"
+	upload := b.get("/operations/sheet").formWith(t, "sheet")
+	refused := b.submit(upload.with("sheet", mistaken))
+	require.Equal(t, mistaken, refused.requireMarked(t, "sheet").values.Get("sheet"))
+	require.Regexp(t, "[Ll]ine 2", refused.problem(t))
+	b.submit(upload.with("sheet", "question,answer\nq1,rejected\n", "responseStatus", "999")).requireMarked(t, "responseStatus")
+
+	uploaded := b.uploadSheet(mistaken, "")
+	require.Regexp(t, `name="file"[^>]* aria-invalid="true"`, uploaded.text)
+	require.Contains(t, uploaded.text, "choose it again")
+}
+
 func TestRefusedForm_HasAnAddressThatLoads(t *testing.T) {
 	t.Parallel()
 	b := setup(t)

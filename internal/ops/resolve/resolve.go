@@ -68,6 +68,7 @@ func (r Request) Validate() error {
 	case !succeeded && (r.Response != "" || r.WithoutResponse):
 		problem = "the response options apply only to a step that happened or was completed manually"
 	case r.Status != 0 && (r.Response == "" || r.Status < 100 || r.Status > 599):
+		field = "status"
 		problem = "status must be an HTTP status code and requires a response"
 	default:
 		return nil
