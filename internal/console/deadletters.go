@@ -145,6 +145,8 @@ type deadLetterRetryView struct {
 	Retry, Dismiss bulk.DeadLetterPlan
 	// Totals covers the records that can be retried, and DismissedTotals those that can be dismissed.
 	Totals, DismissedTotals []bulk.Total
+	// Recent is the result of the latest action on the same selection, or nil. Back leads here from that result.
+	Recent *deadLetterResultView
 }
 
 // codes returns the codes of the records, each once.
@@ -220,6 +222,10 @@ func (c *Console) planDeadLetterRetry(r *http.Request) (v deadLetterRetryView, e
 	if err != nil {
 		return v, err
 	}
+	v.Recent, err = c.recentDeadLetterResult(r)
+	if err != nil {
+		return v, err
+	}
 	var types []string
 	for _, record := range v.Retry.Records {
 		types = append(types, record.Aggregate.Type)
@@ -262,10 +268,4 @@ func (c *Console) previewDeadLetters(r *http.Request, action bulk.Action) (bulk.
 		return bulk.DeadLetterPlan{}, err
 	}
 	return c.deadLetterResolver().Preview(r.Context(), action, filter)
-}
-
-// resolveDeadLetters retries or dismisses dead letters, depending on the last path element.
-func (c *Console) resolveDeadLetters(r *http.Request, in planInput, by sagastore.Action) (actionResult, error) {
-	records, err := c.deadLetterResolver().Execute(r.Context(), deadLetterAction(r), in.Plan, by)
-	return actionResult{Result: bulk.CountResults(records), Page: "/deadletters"}, err
 }

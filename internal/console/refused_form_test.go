@@ -32,12 +32,16 @@ func pagesWithForms(t *testing.T) (b fixture, pages map[string]response) {
 	require.Equal(t, 303, b.submit(b.get(skip).formWith(t, "reason").with("reason", "obsolete")).status)
 	b.hold("placed", "changed")
 
+	b.addDeadLetters(1)
+	dismissal := url.Values{"plan": {planIn(t, b.get("/deadletters/retry?topic=other").text)}, "reason": {"a test"}}
+	result := b.post("/api/deadletters/dismiss", dismissal).header.Get("Location")
+
 	pages = map[string]response{}
 	for _, path := range []string{
 		"/", "/find?id=nothing", "/aggregates", order, "/aggregates/booking/1/cancel", "/operations", "/operations/new", skip, "/operations/1",
 		"/operations/1/items/PENDING", "/operations/sheet", "/deadletters", "/deadletters/1", "/deadletters/retry?id=1&id=2",
 		"/destinations", "/destinations/inventory", "/destinations/pay", "/destinations/inventory/compensate",
-		"/destinations/pay/conditions/2", "/sources", "/audit",
+		"/destinations/pay/conditions/2", "/sources", "/audit", result,
 	} {
 		pages[path] = b.get(path)
 	}

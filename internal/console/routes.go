@@ -53,6 +53,7 @@ var routeTable = []route{
 
 	{"GET", "/deadletters", signin.Viewer, livePage("deadletters", (*Console).deadLettersPage)},
 	{"GET", "/deadletters/retry", signin.Operator, staticPage("deadletters_retry", (*Console).planDeadLetterRetry)},
+	{"GET", "/deadletters/results/{plan}", signin.Viewer, livePage("deadletters_result", (*Console).deadLetterResult)},
 	{"GET", "/deadletters/{id}", signin.Viewer, livePage("deadletter", (*Console).deadLetter)},
 	{"GET", "/api/deadletters", signin.Viewer, query((*Console).deadLetters)},
 	{"GET", "/api/deadletters/{id}", signin.Viewer, query((*Console).deadLetter)},

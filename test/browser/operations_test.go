@@ -119,10 +119,16 @@ func TestDeadLetters_RetryAfterFixingSource(t *testing.T) {
 		b.waitText("#retry", "Retry 1 dead letter worth 240.50 CHF")
 		b.checkPage("deadletters-retry")
 		b.fill("input[name=reason]", "mapping fixed")
-		b.click("#retry")
-		b.waitText(".empty", "No dead letters")
+		b.submitTwice("#retry")
+		b.waitText("h1", "1 dead letter delivered")
 	})
 	s.awaitCompleted(id)
+	b.script("location.reload()")
+	b.waitText(`#result a[href="/aggregates/booking/`+id+`"]`, id)
+	b.checkPage("deadletters-result")
+	b.backTo("/deadletters/retry")
+	b.waitText("h1", "1 dead letter delivered")
+	s.await("ebb.operator_actions WHERE reason = 'mapping fixed' HAVING count(*) = 1")
 	require.Equal(t, 1, s.effects(id, simulator.Billing, simulator.Do))
 }
 

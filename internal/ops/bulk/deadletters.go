@@ -152,10 +152,13 @@ func (r DeadLetterResolver) Preview(ctx context.Context, action Action, l inspec
 	ids = plannedIDs(plan.Records)
 	plan.Items = len(ids)
 	plan.Summary = verb + " " + wording.Quantity(len(ids), "dead letter")
-	if len(ids) > 0 {
-		err = plan.save(ctx, r.Pool, ids)
+	if len(ids) == 0 {
+		return plan, nil
 	}
-	return plan, err
+	if err := plan.save(ctx, r.Pool, ids); err != nil {
+		return plan, err
+	}
+	return plan, savePreview(ctx, r.Pool, plan, l)
 }
 
 // plannedIDs returns the IDs of the records that are not skipped. Those of an aggregate are adjacent and keep their order.
@@ -174,8 +177,16 @@ func plannedIDs(records []RecordResult) (ids []int64) {
 }
 
 // Execute retries or dismisses the dead letters of a saved plan. It skips those that are no longer
-// open, so it is safe to repeat after a crash. Its errors are those of Start.
+// open, so it is safe to repeat after a crash. Once it has finished, a repeat only returns the same
+// results. Its errors are those of Start.
 func (r DeadLetterResolver) Execute(ctx context.Context, action Action, plan string, by sagastore.Action) ([]RecordResult, error) {
+	earlier, err := loadAttachment(ctx, r.Pool, plan, resultAttachment)
+	if err != nil && !errors.Is(err, ErrNoPlan) {
+		return nil, err
+	}
+	if earlier.Action == action {
+		return earlier.Executed, nil
+	}
 	target, err := r.Target(ctx, action)
 	if err != nil {
 		return nil, err
@@ -184,7 +195,11 @@ func (r DeadLetterResolver) Execute(ctx context.Context, action Action, plan str
 	if err != nil {
 		return nil, err
 	}
-	return r.applyAll(ctx, deadLetterJob{action: action, how: byID, by: by}, ids)
+	results, err := r.applyAll(ctx, deadLetterJob{action: action, how: byID, by: by}, ids)
+	if err != nil {
+		return results, err
+	}
+	return results, saveResult(ctx, r.Pool, plan, action, results)
 }
 
 // deadLetterJob is one preview or execution of RetryDeadLetters or Dismiss.

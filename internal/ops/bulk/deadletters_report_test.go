@@ -1,0 +1,33 @@
+package bulk
+
+import (
+	"testing"
+
+	"github.com/stretchr/testify/assert"
+)
+
+func TestReportRecord_FollowsThePresentState(t *testing.T) {
+	t.Parallel()
+	retried := RecordResult{Action: "retry", Result: "billing"}
+	skipped := RecordResult{Action: string(Skip), Result: "still unreadable"}
+	for _, c := range []struct {
+		name   string
+		record RecordResult
+		state  deadLetterState
+		fate   Fate
+		detail string
+	}{
+		{"retried", retried, deadLetterState{resolution: "retried"}, FateDelivered, "recipients: billing"},
+		{"skipped", skipped, deadLetterState{reason: "no key"}, FateFailed, "still unreadable"},
+		{"retried by a colleague", skipped, deadLetterState{resolution: "retried"}, FateDelivered, ""},
+		{"dismissed by a colleague", skipped, deadLetterState{resolution: "dismissed"}, FateDismissed, ""},
+		{"erased", retried, deadLetterState{resolution: "erased"}, FateClosed, "erased"},
+		{"the webhook is down", retried, deadLetterState{reason: "status 503", delayed: true}, FateDelayed, "status 503"},
+		{"the webhook has refused", retried, deadLetterState{reason: "status 400"}, FateFailed, "status 400"},
+		{"the webhook has accepted", retried, deadLetterState{}, FateDelivered, "recipients: billing"},
+		{"dismissed and deleted", RecordResult{Action: string(Dismiss)}, deadLetterState{}, FateDismissed, ""},
+	} {
+		exists := c.state != deadLetterState{}
+		assert.Equal(t, ReportedRecord{Fate: c.fate, Detail: c.detail, Deleted: !exists}, reportRecord(c.record, c.state, exists), c.name)
+	}
+}
