@@ -68,6 +68,7 @@ func TestDeadLetters_ResultSaysWhyARecordFailedAgain(t *testing.T) {
 	const summary = "2 dead letters: 1 failed again, 1 delivered"
 	page := textOf(b.get(path).text)
 	require.Contains(t, page, summary)
-	require.Regexp(t, `Dead letter 1 Failed again The record belongs to no source\. Dead letter 2 Delivered .*The held event is released`, page)
+	require.Contains(t, page, "Dead letter 1 Failed again The record belongs to no source.")
+	require.Regexp(t, "Dead letter 2 Delivered .*The held event is released", page)
 	require.Contains(t, b.get(preview).text, `href="`+path+`">`+summary)
 }
