@@ -38,7 +38,7 @@ func compensateAction(a *saga.Aggregate, s *saga.Saga) AvailableAction {
 	}
 	if slices.ContainsFunc(s.Steps, isParkedAsLaterAttempt) && s.PendingDecision == "" {
 		action.Title = "Drop the new attempt"
-		action.Description = "Ebb makes no more calls for it, and tells your service that it is undone. This cannot be reversed."
+		action.Description = "If you drop it, Ebb never sends it, and tells your service that it is undone. This cannot be reversed."
 	}
 	return action
 }
