@@ -104,3 +104,13 @@ func TestBulkCommands_Prompt(t *testing.T) {
 	}))
 	c.requireOperationItems(1)
 }
+
+func TestReason_MayHaveNoBreakSpaces(t *testing.T) {
+	t.Parallel()
+	command, err := parseArgs(testParser(t), []string{"destination", "pause", "billing", "--reason", "ticket\u00a042 "})
+	require.NoError(t, err)
+	require.Contains(t, parsedStrings(command), "ticket 42")
+
+	_, err = parseArgs(testParser(t), []string{"destination", "pause", "billing", "--reason", "ticket\u200b42"})
+	require.EqualError(t, err, `--reason has an invisible character after "ticket"; remove it`)
+}

@@ -48,7 +48,7 @@ func (c *Console) recentCalls(r *http.Request) (callsView, error) {
 	if v.Input.Before != "" {
 		filter.Before, err = time.Parse(time.RFC3339Nano, v.Input.Before)
 		if err != nil {
-			return v, &inputError{errors.New(`"before" must be a time, such as 2026-03-12T14:00:00Z`)}
+			return v, invalidField("before", damagedAddress, errors.New(`"before" must be a time, such as 2026-03-12T14:00:00Z`))
 		}
 	}
 	if err := inspect.CheckDestination(r.Context(), c.Store, v.destination); err != nil {

@@ -57,6 +57,7 @@ func (c *Console) newRefusedView(r *http.Request, refused refusal) *refusedView 
 	others := form.fill(values)
 	if r.Method == http.MethodGet {
 		others.Del("after")
+		others.Del(trailParameter)
 		form.addHidden(others)
 		fields := slices.DeleteFunc(slices.Collect(maps.Keys(values)), others.Has)
 		v.Chips = chipsOf(r.URL, fields...)

@@ -57,7 +57,7 @@ func TestConsole_KeepsRefusedConfirmation(t *testing.T) {
 	b.open("/aggregates/order/" + paid + "/cancel")
 	b.paste("#confirm [name=reason]", "ticket\u200b42")
 	b.click("#start")
-	b.waitText("#problem", "printable characters")
+	b.waitText("#problem", `invisible character after "ticket"`)
 	require.Equal(t, "ticket\u200b42", b.value(invalid))
 	b.checkPage("refused-confirmation")
 

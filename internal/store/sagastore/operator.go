@@ -42,6 +42,7 @@ func ParseReason(text string) (string, error) {
 		return "", errors.New("must be valid UTF-8")
 	}
 	reason := strings.TrimSpace(strings.Map(plainSpace, text))
+	unprintable := strings.IndexFunc(reason, func(r rune) bool { return !unicode.IsPrint(r) })
 	switch n := utf8.RuneCountInString(reason); {
 	case reason == "":
 		return "", errors.New("must not be empty")
@@ -49,8 +50,10 @@ func ParseReason(text string) (string, error) {
 		return "", fmt.Errorf("is still the placeholder %s; replace it with your reason", reason)
 	case n > maxReason:
 		return "", fmt.Errorf("has %d characters, the limit is %d", n, maxReason)
-	case strings.ContainsFunc(reason, func(r rune) bool { return !unicode.IsPrint(r) }):
-		return "", errors.New("must contain only printable characters")
+	case unprintable == 0:
+		return "", errors.New("starts with an invisible character; remove it")
+	case unprintable > 0:
+		return "", fmt.Errorf("has an invisible character after %q; remove it", reason[:unprintable])
 	}
 	return reason, nil
 }
