@@ -28,6 +28,7 @@ func (replayCmd) Help() string {
 	return `The default mode, missed, sends events that the destination subscribes to but never received, such as events from before
 it was added. Events that Ebb has not stored are read from the Kafka topic first. Undone aggregates are skipped,
 and responses to replayed calls never trigger compensation. This mode also sends the notices that ran out of retries.
+Here and with --mode redo, --since and --until apply to the time of each event, however old its aggregate is.
 
 Use --mode resend after a destination loses data. Here --since and --until are the period that it lost: calls that
 succeeded in it are sent with their original idempotency keys, whenever their events occurred. The destination returns

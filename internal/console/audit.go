@@ -18,6 +18,9 @@ type auditView struct {
 // Filtered reports whether the page may omit entries.
 func (v auditView) Filtered() bool { return v.Filter != inspect.AuditFilter{} }
 
+// Actions returns the choices of the action filter.
+func (auditView) Actions() []string { return inspect.AuditActions }
+
 func (c *Console) audit(r *http.Request) (v auditView, err error) {
 	if err := readQuery(r, &v.Filter); err != nil {
 		return v, err

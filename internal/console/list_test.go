@@ -91,15 +91,6 @@ func TestList_FiltersLikeSagaList(t *testing.T) {
 	}
 }
 
-// The charts count a saga at the time of its own event, so their links must find its aggregate.
-func TestList_TimeFilterMatchesLaterEvents(t *testing.T) {
-	t.Parallel()
-	b := withOutcomes(t)
-	b.consume("booking/done", 2, `{}`, saga.OutcomeRejected)
-	require.Equal(t, "done rejected", b.ids("/aggregates?since=24h&step=REJECTED"), "latest rejection first")
-	require.Empty(t, b.ids("/aggregates?until=24h&step=REJECTED"))
-}
-
 func TestCounts_LinkToLists(t *testing.T) {
 	t.Parallel()
 	b := withOutcomes(t)

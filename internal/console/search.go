@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"net/http"
-	"strings"
 
 	"github.com/ebbline/ebb/internal/ops/inspect"
 	"github.com/ebbline/ebb/internal/store/sagastore"
@@ -27,7 +26,7 @@ type searchResult struct {
 // find redirects to an aggregate if the value is its own ID and matches nothing else. Otherwise it lists
 // the matches, so that an operator does not act on the wrong one.
 func (c *Console) find(w http.ResponseWriter, r *http.Request) (err error) {
-	v := searchView{Value: strings.TrimSpace(r.URL.Query().Get("id"))}
+	v := searchView{Value: r.URL.Query().Get("id")}
 	v.Explanation, err = inspect.Why(r.Context(), c.configFor(r), v.Value)
 	switch {
 	case errors.Is(err, sagastore.ErrNoSaga):
@@ -79,13 +78,13 @@ func (v searchView) matchedTypes() (types []string) {
 // MayBeMistaken reports whether the best match is an event ID, which may look like an aggregate's.
 func (v searchView) MayBeMistaken() bool { return v.Matches[0].Kind == inspect.MatchEventID }
 
-// CustomerPath returns the list of the customer's aggregates, or "" unless the value is only a customer.
+// CustomerPath returns the list of the customer's aggregates, or "" unless the value is only one customer.
 func (v searchView) CustomerPath() string {
 	switch {
-	case !v.Only(inspect.MatchCustomer):
+	case v.Customer == "":
 		return ""
 	case v.MixesSources():
-		return listPath("", v.Value)
+		return listPath("", v.Customer)
 	}
-	return listPath(v.Matches[0].Aggregate, v.Value)
+	return listPath(v.Matches[0].Aggregate, v.Customer)
 }

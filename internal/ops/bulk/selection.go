@@ -47,8 +47,8 @@ const (
 // Selection specifies an action and the sagas that it applies to. The action affects those of the
 // sagas, or of their steps, whose state allows it.
 //
-// For Replay, Resend and Redo, Destination is the receiver. For Resend, the time range is the
-// period that the destination lost, so it applies to the calls rather than to their events.
+// For Replay, Resend and Redo, Destination is the receiver, and the period applies to each event rather than to the
+// creation of its aggregate. For Resend, it is the period that the destination lost, so it applies to the calls.
 type Selection struct {
 	Action Action
 	inspect.Filter
@@ -203,6 +203,7 @@ func (s Selection) compile(ctx context.Context, cfg inspect.StatusConfig) (inspe
 	if err != nil {
 		return p, err
 	}
+	p.ByEventTime = s.Action.replays()
 	if s.ID != "" {
 		_, err = p.Target.Sagas(ctx, cfg.Store.Views) // unlike a cancel, which reports why there is no saga
 	}

@@ -46,7 +46,7 @@ func (r Range) start(now time.Time) time.Time {
 
 func (r Range) length() time.Duration { return time.Duration(r.Buckets) * r.Step }
 
-// Activity describes the aggregates of all sources by the time of the event that created them.
+// Activity describes the aggregates of all sources by their [Summary.CreatedAt], as the period of a list does.
 type Activity struct {
 	// SampledOneIn is 1 if the figures are exact. Otherwise they are estimated from a uniform sample
 	// of one in that many events.
@@ -57,7 +57,7 @@ type Activity struct {
 	Buckets []Bucket `json:"buckets"`
 }
 
-// Bucket counts the aggregates that were last created in [From, Until) by their current status. Compensated counts the
+// Bucket counts the aggregates that were created in [From, Until) by their current status. Compensated counts the
 // undone ones, and Open those that have not finished.
 type Bucket struct {
 	From            time.Time `json:"since"`
@@ -125,16 +125,6 @@ const sampleSize = 2000
 const eventsOfWeight = `SELECT id, created_at FROM ebb.events WHERE ebb.sample_weight(id) > 2
 	AND (ebb.sample_weight(id), created_at) >= (w, $1::timestamptz) AND (ebb.sample_weight(id), created_at) < (w, $2::timestamptz)
 	ORDER BY ebb.sample_weight(id), created_at`
-
-// createsAggregate is the condition that saga s stands for its aggregate, so that a cancel or a change
-// is not counted as another one. A source without created_by has only changes.
-const createsAggregate = `(s.kind = 'create' OR s.kind = 'change' AND NOT EXISTS (
-	SELECT FROM ebb.sagas o WHERE o.aggregate_type = s.aggregate_type AND o.aggregate_id = s.aggregate_id
-		AND o.aggregate_version < s.aggregate_version OFFSET 0))`
-
-// isLatestCreate is the condition that the aggregate of saga s has not been created again since.
-const isLatestCreate = `NOT EXISTS (SELECT FROM ebb.sagas o WHERE ` + sameAggregate + `
-	AND o.kind = 'create' AND o.aggregate_version > s.aggregate_version OFFSET 0)`
 
 // ReadActivity returns the activity in r. It reads a bounded number of rows, regardless of history and
 // traffic.
@@ -209,7 +199,7 @@ func (a *Activity) readSagas(ctx context.Context, tx pgx.Tx) (err error) {
 	// OFFSET forces one lookup per event. ForEachRow returns the error.
 	rows, _ := tx.Query(ctx, "SELECT e.created_at, s.status, coalesce("+latencySQL+", -1) FROM "+events+
 		", LATERAL (SELECT "+statusSQL("s")+" AS status, outcome_at FROM ebb.sagas s "+
-		"WHERE id = e.id AND "+createsAggregate+" AND "+isLatestCreate+" OFFSET 0) s", args...)
+		"WHERE id = e.id AND "+allSagas.isFirst()+" OFFSET 0) s", args...)
 	var at time.Time
 	var status wording.Status
 	var seconds float64

@@ -34,7 +34,7 @@ type AuditEntry struct {
 
 // AuditFilter selects audit entries. Empty fields match all. The tags define the query parameters of the console.
 type AuditFilter struct {
-	// Who and Action are case-insensitive substrings.
+	// Who and Action are case-insensitive substrings. See also AuditActions.
 	Who    string `json:"who"`
 	Action string `json:"action"`
 	// Target is an aggregate as TYPE/ID or as a bare ID, which also matches the operations that included it.
@@ -62,7 +62,7 @@ const isOperationItem = `EXISTS (
 const auditSQL = `SELECT a.id, at, who, action, a.reason, target, coalesce(aggregate_type, ''), coalesce(aggregate_id, '')
 FROM (
 	SELECT * FROM (
-		SELECT id, at, who, rtrim(replace(action || ' ', ' do ', ' call ')) AS action, reason, target
+		SELECT id, at, who, ` + actionWordsSQL + ` AS action, reason, target
 			FROM ebb.operator_actions a WHERE NOT ` + isOperationItem + `
 		UNION ALL SELECT -id, created_at, who, 'start ' || action, reason, selection FROM ebb.operations
 		UNION ALL SELECT 0, started_at, who, 'recover', reason, 'database' FROM ebb.database_identities WHERE number > 1
@@ -114,7 +114,11 @@ func Audit(ctx context.Context, cfg StatusConfig, f AuditFilter, limit int) ([]A
 	if err != nil {
 		return nil, err
 	}
-	types, aggregate, err := splitReference(ctx, cfg.Store, f.Target)
+	target, err := aggregateSpelling(ctx, cfg, f.Target)
+	if err != nil {
+		return nil, err
+	}
+	types, aggregate, err := splitReference(ctx, cfg.Store, target)
 	if err != nil {
 		return nil, err
 	}
@@ -122,8 +126,8 @@ func Audit(ctx context.Context, cfg StatusConfig, f AuditFilter, limit int) ([]A
 		when(f.Action != "", "strpos(lower(action), lower(@action)) > 0") + when(f.Target != "", hasTarget) +
 		when(!f.Since.IsZero(), "at >= @since") + when(!f.Until.IsZero(), "at < @until")
 	args := pgx.NamedArgs{
-		"at": at, "id": id, "limit": limit, "who": f.Who, "action": f.Action, "since": f.Since, "until": f.Until,
-		"target": f.Target, "types": types, "aggregate": aggregate,
+		"at": at, "id": id, "limit": limit, "who": trim(f.Who), "action": trim(f.Action), "since": f.Since, "until": f.Until,
+		"target": target, "types": types, "aggregate": aggregate,
 	}
 	rows, _ := cfg.Pool.Query(ctx, fmt.Sprintf(auditSQL, conditions), args) // CollectRows returns the error
 	list, err := pgx.CollectRows(rows, scanAuditEntry)

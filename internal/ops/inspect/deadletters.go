@@ -116,6 +116,8 @@ func (f DeadLetterFilter) matching() (string, pgx.NamedArgs, error) {
 	if err := checkTimeRange(f.Since, f.Until); err != nil {
 		return "", nil, err
 	}
+	f.Topic = trim(f.Topic)
+	f.Cause = trim(f.Cause)
 	hasCause := "strpos(lower(reason), lower(@cause)) > 0"
 	if slices.Contains(sagastore.DeadLetterCodes, sagastore.DeadLetterCode(f.Cause)) {
 		hasCause = "code = @cause"

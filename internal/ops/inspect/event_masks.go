@@ -180,14 +180,11 @@ type customerMatch struct {
 	hidden []string // the IDs of the events that the user may not match
 }
 
-// matchCustomer looks up Customer. It returns ErrConfidential rather than match nothing in a whole source.
+// matchCustomer looks up Customer, without its surrounding spaces unless a customer has them. It returns ErrConfidential
+// rather than match nothing in a whole source.
 func (f Filter) matchCustomer(ctx context.Context, cfg StatusConfig) (customerMatch, error) {
 	if f.Customer == "" {
 		return customerMatch{}, nil
-	}
-	forms, err := cfg.Store.Keys.StoredForms(ctx, f.Customer)
-	if err != nil {
-		return customerMatch{}, err
 	}
 	masks, err := loadEventMasks(ctx, cfg.Store)
 	if err != nil {
@@ -198,7 +195,32 @@ func (f Filter) matchCustomer(ctx context.Context, cfg StatusConfig) (customerMa
 			return customerMatch{}, fmt.Errorf("source %s: %w", source, ErrConfidential)
 		}
 	}
-	hidden, err := masks.hiddenMatches(ctx, cfg, customerField, f.Customer, forms)
+	exact, err := masks.matchCustomer(ctx, cfg, f.Customer)
+	if err != nil {
+		return customerMatch{}, err
+	}
+	if trim(f.Customer) == f.Customer {
+		return exact, nil
+	}
+	var exists bool
+	err = cfg.Pool.QueryRow(ctx, "SELECT EXISTS (SELECT FROM ebb.events WHERE customer = ANY ($1) AND id <> ALL ($2::text[]::uuid[]))",
+		exact.forms, exact.hidden).Scan(&exists)
+	if err != nil {
+		return customerMatch{}, fmt.Errorf("find customer: %w", err)
+	}
+	if exists {
+		return exact, nil
+	}
+	return masks.matchCustomer(ctx, cfg, trim(f.Customer))
+}
+
+// matchCustomer selects the events that have exactly this customer.
+func (m eventMasks) matchCustomer(ctx context.Context, cfg StatusConfig, customer string) (customerMatch, error) {
+	forms, err := cfg.Store.Keys.StoredForms(ctx, customer)
+	if err != nil {
+		return customerMatch{}, err
+	}
+	hidden, err := m.hiddenMatches(ctx, cfg, customerField, customer, forms)
 	return customerMatch{forms: forms, hidden: hidden}, err
 }
 

@@ -47,8 +47,10 @@ type Filter struct {
 	// With Code, Error must be the whole error, so that the two select exactly one problem. See also NoError.
 	Error string `json:"error,omitempty" help:"Select sagas with such a step by the API's own error, its HTTP status, or both, such as '409 balance_insufficient'. A failure without a response has a name such as timeout. With --code, give the whole error." placeholder:"ERROR" nonempty:""`
 
-	Since         time.Time `json:"since,omitempty" help:"Select sagas whose event occurred at or after this time, such as ${times}." placeholder:"TIME" nonempty:""`
-	Until         time.Time `json:"until,omitempty" help:"Select sagas whose event occurred before this time." placeholder:"TIME" nonempty:""`
+	// Since and Until apply to [Summary.CreatedAt], so that an aggregate belongs to only one of two adjacent periods.
+	// Only a replay differs; see [Predicate.ByEventTime].
+	Since         time.Time `json:"since,omitempty" help:"Select the aggregates created at or after this time, such as ${times}. A replay selects by the time of each event instead." placeholder:"TIME" nonempty:""`
+	Until         time.Time `json:"until,omitempty" help:"Select the aggregates created before this time. A replay selects by the time of each event instead." placeholder:"TIME" nonempty:""`
 	RejectedSince time.Time `json:"rejectedSince,omitempty" help:"Select sagas that a rejection failed at or after this time." placeholder:"TIME" nonempty:""`
 	RejectedUntil time.Time `json:"rejectedUntil,omitempty" help:"Select sagas that a rejection failed before this time." placeholder:"TIME" nonempty:""`
 }
@@ -69,8 +71,8 @@ func (f Filter) Terms() []Term {
 		{Name: "direction", Value: f.Direction, Phrase: "in direction", Choices: []string{saga.Do.String(), saga.Undo.String()}},
 		{Name: "code", Value: string(f.Code), Phrase: "with code", Label: "Reason", Choices: texts(FilterCodes)},
 		{Name: "error", Value: f.Error, Phrase: "with error"},
-		{Name: "since", Value: f.Since, Phrase: "since"},
-		{Name: "until", Value: f.Until, Phrase: "until"},
+		{Name: "since", Value: f.Since, Phrase: "since", Label: "Created since"},
+		{Name: "until", Value: f.Until, Phrase: "until", Label: "Created before"},
 		{Name: "rejectedSince", Value: f.RejectedSince, Phrase: "rejected since", Label: "Rejected since"},
 		{Name: "rejectedUntil", Value: f.RejectedUntil, Phrase: "rejected before", Label: "Rejected before"},
 		// The customer is last, because MaskSelection drops what follows it.
@@ -96,11 +98,17 @@ var (
 	FilterSteps = []string{StepActive, StepParked, StepHeld, StepRejected, StepSkipped}
 )
 
-// Normalize returns f with Status, State and Step in their printed spelling.
+// Normalize returns f without the spaces around its values, and with Status, State and Step in their printed spelling.
+// It keeps ID and Customer, which may really have spaces; Compile looks them up both ways.
 func (f Filter) Normalize() Filter {
-	f.Status = normalizeStatus(string(f.Status))
-	f.State = strings.ToUpper(f.State)
-	f.Step = strings.ToUpper(f.Step)
+	f.Source = trim(f.Source)
+	f.Destination = trim(f.Destination)
+	f.Direction = trim(f.Direction)
+	f.Code = trim(f.Code)
+	f.Error = trim(f.Error)
+	f.Status = normalizeStatus(string(trim(f.Status)))
+	f.State = strings.ToUpper(trim(f.State))
+	f.Step = strings.ToUpper(trim(f.Step))
 	return f
 }
 
@@ -144,6 +152,9 @@ type Predicate struct {
 	Filter
 	// Target is what ID refers to, or zero.
 	Target Target
+	// ByEventTime applies Since and Until to each event, and not to the creation of its aggregate. A replay sets it,
+	// because it must not miss a later event of an older aggregate.
+	ByEventTime bool
 
 	words            explain.Vocabulary // set if Code or Error is
 	failed           failedCandidates
@@ -155,6 +166,7 @@ type Predicate struct {
 // Compile validates the filter and looks up what it refers to. It may return ErrConfidential, or an
 // error of Validate, CheckNames or lookup.
 func (f Filter) Compile(ctx context.Context, cfg StatusConfig, lookup Lookup) (Predicate, error) {
+	f = f.Normalize()
 	if err := f.Validate(); err != nil {
 		return Predicate{}, err
 	}
@@ -177,7 +189,7 @@ func (f Filter) Compile(ctx context.Context, cfg StatusConfig, lookup Lookup) (P
 	if err != nil {
 		return Predicate{}, err
 	}
-	p := Predicate{Filter: f.Normalize(), Target: target, customer: customer, listed: listed, excepted: excepted}
+	p := Predicate{Filter: f, Target: target, customer: customer, listed: listed, excepted: excepted}
 	if !f.selectsFailure() {
 		return p, nil
 	}
@@ -193,9 +205,13 @@ func (f Filter) target(ctx context.Context, cfg StatusConfig, lookup Lookup) (Ta
 	if f.ID == "" {
 		return Target{}, nil
 	}
-	t, err := lookup(ctx, cfg, f.ID)
+	ref, err := aggregateSpelling(ctx, cfg, f.ID)
+	if err != nil {
+		return Target{}, err
+	}
+	t, err := lookup(ctx, cfg, ref)
 	if _, ambiguous := errors.AsType[*AmbiguousError](err); ambiguous && f.Source != "" {
-		t, err = lookup(ctx, cfg, sagastore.Key{Type: f.Source, ID: f.ID}.String())
+		t, err = lookup(ctx, cfg, sagastore.Key{Type: f.Source, ID: ref}.String())
 	}
 	if err != nil {
 		return Target{}, err
@@ -226,8 +242,8 @@ func (p Predicate) Sagas() string {
 	return p.aggregateConditions("o") + p.eventConditions() + p.sagaConditions(p.stepsByIndex())
 }
 
-// Events is like Sagas, but o may be null for an event without a saga. It cannot use the index of
-// sagas by aggregate.
+// Events is like Sagas, but o may be null for an event without a saga. It requires ByEventTime, and cannot use the
+// index of sagas by aggregate.
 func (p Predicate) Events() string {
 	return p.aggregateConditions("e") + p.eventConditions() + p.sagaConditions(p.stepsByIndex())
 }
@@ -248,9 +264,9 @@ const (
 // SkippedByConditionSQL is the condition that a step t made no call because its condition was false.
 const SkippedByConditionSQL = "t.state = 'SKIPPED' AND t.reason_code = '" + string(saga.ReasonSkippedByCondition) + "'"
 
-// eventConditions returns the conditions on an event e.
+// eventConditions returns the conditions on an event e and the period of its saga o.
 func (p Predicate) eventConditions() string {
-	return p.sourceCondition("e") + p.timeConditions("e") + when(p.Target.Saga != saga.ID{}, "e.id = @saga::uuid")
+	return p.sourceCondition("e") + p.periodConditions() + when(p.Target.Saga != saga.ID{}, "e.id = @saga::uuid")
 }
 
 // sourceCondition returns the condition on the source of the saga or event with the given alias.
@@ -300,11 +316,6 @@ func (f Filter) stateConditions() string {
 // stepConditions returns the conditions on the destination and direction of a step t.
 func (f Filter) stepConditions() string {
 	return when(f.Destination != "", "t.destination = @destination") + when(f.Direction != "", "t.direction = @direction")
-}
-
-// timeConditions returns the conditions on the time of the event with the given alias.
-func (f Filter) timeConditions(event string) string {
-	return when(!f.Since.IsZero(), event+".created_at >= @since") + when(!f.Until.IsZero(), event+".created_at < @until")
 }
 
 func (f Filter) selectsFailure() bool { return f.Code != "" || f.Error != "" }
@@ -378,47 +389,4 @@ func queryFiltered[T any](
 		return nil, cause
 	}
 	return list, err
-}
-
-// maxSorted is the number of sleeping sagas up to which ListSagas reads and sorts all open ones. Beyond that, it walks the
-// events by time.
-const maxSorted = 2000
-
-// ListSagas returns up to limit matching sagas with their wait reasons, latest event first. after is
-// the last saga of the previous page, or zero. It may return sagastore.ErrNoSaga or an error of
-// Filter.Compile.
-func ListSagas(ctx context.Context, cfg StatusConfig, f Filter, after saga.ID, limit int) ([]sagastore.SagaView, error) {
-	p, err := f.Compile(ctx, cfg, Resolve)
-	if err != nil {
-		return nil, err
-	}
-	paged := after != saga.ID{}
-	if paged {
-		if _, err := cfg.Store.Views.SagaOf(ctx, after); err != nil {
-			return nil, err
-		}
-	}
-	asleep, err := cfg.Store.Views.CountAsleep(ctx, maxSorted+1)
-	if err != nil {
-		return nil, err
-	}
-	p.manyAsleep = asleep > maxSorted
-	sql := "SELECT e.id FROM ebb.events e JOIN ebb.sagas o USING (id) WHERE true" + p.Sagas() +
-		when(p.Target.Saga == saga.ID{}, "NOT "+sagastore.RepeatSQL) +
-		when(paged, "(e.created_at, e.id) < ((SELECT created_at FROM ebb.events WHERE id = @after::uuid), @after::uuid)") +
-		" ORDER BY " + sortKey("e.created_at", p.sparse()) + " DESC, e.id DESC LIMIT @limit"
-	ids, err := queryFiltered(ctx, cfg.Pool, p, sql, pgx.NamedArgs{"after": after.String(), "limit": limit}, pgx.RowTo[saga.ID])
-	if err != nil {
-		return nil, fmt.Errorf("list sagas: %w", err)
-	}
-	return explained(ctx, cfg, ids)
-}
-
-// explained returns sagas with their wait reasons.
-func explained(ctx context.Context, cfg StatusConfig, ids []saga.ID) ([]sagastore.SagaView, error) {
-	sagas, err := cfg.Store.Views.SagasByID(ctx, ids)
-	if err != nil {
-		return nil, err
-	}
-	return sagas, Explain(ctx, cfg.Pool, cfg.Store, sagas)
 }

@@ -39,6 +39,8 @@ type Explanation struct {
 	UnmatchedCancel int64 `json:"-"`
 	// Matches lists up to 50 aggregates that contain the search value.
 	Matches []Match `json:"matches,omitempty"`
+	// Customer is set if all of the matches are those of one customer. It has the stored spelling.
+	Customer string `json:"-"`
 	// Incomplete reports that the search reached its time or result limit, or lacks an encryption
 	// key.
 	Incomplete bool `json:"incomplete,omitempty"`
@@ -58,13 +60,14 @@ func (a Explanation) Only(kind MatchKind) bool {
 	return len(a.Matches) > 0 && !slices.ContainsFunc(a.Matches, func(m Match) bool { return m.Kind != kind })
 }
 
-// Why searches for an exact value: the ID of an aggregate, event, saga, customer or call, or a
-// value in a masked request, a masked response or a masked event. It explains the
+// Why searches for a whole value: the ID of an aggregate, event, saga, customer or call, or a
+// value in a masked request, a masked response or a masked event. It ignores surrounding spaces, a "#" before an ID,
+// and the case of aggregate, customer and search IDs that are stored as text. It explains the
 // aggregate that the value identifies, or only lists the matches if the value is ambiguous. If the
 // store has no match, it looks for an event or aggregate ID in the sources' topics and tables. It
 // returns sagastore.ErrNoSaga if nothing matches, with Notes on what could not be searched.
 func Why(ctx context.Context, cfg StatusConfig, id string) (Explanation, error) {
-	s := search{StatusConfig: cfg, value: id}
+	s := newSearch(cfg, id)
 	if err := s.run(ctx); err != nil {
 		return Explanation{}, err
 	}
@@ -72,57 +75,72 @@ func Why(ctx context.Context, cfg StatusConfig, id string) (Explanation, error) 
 		return s.withoutMatch(ctx)
 	}
 	list := Explanation{Matches: s.matches, Incomplete: s.incomplete || s.missingKey != nil}
+	if list.Only(MatchCustomer) && len(s.customers) == 1 {
+		list.Customer = s.customers[0]
+	}
 	first := s.matches[0]
 	target := Target{Key: first.Key()}
 	prefix := "matched " + first.Location() + " in "
 	switch {
 	case list.Ambiguous():
-		list.Why = "found several aggregates with the ID " + id
+		list.Why = "found several aggregates with the ID " + s.value
 		return list, nil
 	case first.Kind == MatchID:
 		prefix = ""
 	case s.identifiesOne():
 		target = s.identified[0]
-	case list.Only(MatchCustomer):
-		prefix = "the latest " + first.Aggregate + " for customer " + id + " is "
+	case list.Customer != "":
+		prefix = "the latest " + first.Aggregate + " for customer " + list.Customer + " is "
 	case len(s.matches) > 1:
-		list.Why = fmt.Sprintf("found %s that match %s", explain.Count(len(s.matches), s.types()), id)
+		list.Why = fmt.Sprintf("found %s that match %s", explain.Count(len(s.matches), s.types()), s.value)
 		return list, nil
 	}
 	a, err := whyTarget(ctx, cfg, target)
 	a.Why = prefix + a.Why
 	a.Matches = s.matches
 	a.Incomplete = list.Incomplete
+	a.Customer = list.Customer
 	return a, err
 }
 
-func (s *search) withoutMatch(ctx context.Context) (Explanation, error) {
-	a, err := explainDeadLetter(ctx, s.StatusConfig, s.value)
-	switch {
-	case err != nil:
-		return a, err
-	case a.Why != "":
-		return a, nil
+// explainWithoutSaga explains an ID that has no saga. If nothing has the ID, the explanation is empty, and the caveats
+// say what could not be searched.
+func explainWithoutSaga(ctx context.Context, cfg StatusConfig, id string) (a Explanation, caveats []string, err error) {
+	for _, find := range []func(context.Context, StatusConfig, string) (Explanation, error){explainDeadLetter, explainMissed} {
+		a, err = find(ctx, cfg, id)
+		if err != nil {
+			return a, nil, err
+		}
+		if a.Why != "" {
+			return a, nil, nil
+		}
 	}
-	a, err = explainMissed(ctx, s.StatusConfig, s.value)
-	switch {
-	case err != nil:
-		return a, err
-	case a.Why != "":
-		return a, nil
+	return explainUnstored(ctx, cfg, id)
+}
+
+// caseMatters says where a search cannot ignore case. It has no period.
+const caseMatters = "case matters in event IDs, in the customer and search IDs of encrypted events, " +
+	"and in the other fields of events, requests and responses"
+
+func (s *search) withoutMatch(ctx context.Context) (a Explanation, err error) {
+	var caveats []string
+	for _, spelling := range s.spellings {
+		a, caveats, err = explainWithoutSaga(ctx, s.StatusConfig, spelling)
+		if err != nil {
+			return a, err
+		}
+		if a.Why != "" {
+			return a, nil
+		}
 	}
-	a, caveats, err := explainUnstored(ctx, s.StatusConfig, s.value)
+	caveats = append(caveats, caseMatters)
 	switch {
-	case err != nil:
-		return a, err
-	case a.Why != "":
-		return a, nil
 	case s.missingKey != nil:
 		a.Notes = []string{"the search is incomplete: " + s.missingKey.Error()}
 		return a, fmt.Errorf("%w for this ID, but the search is incomplete: %s", sagastore.ErrNoSaga, s.missingKey.Error())
 	case s.incomplete:
-		a.Notes = []string{"the search timed out before it reached older data"}
-		return a, fmt.Errorf("%w in recent data: the search timed out after %s", sagastore.ErrNoSaga, searchTimeout)
+		a.Notes = []string{"the search timed out before it reached older data", caseMatters}
+		return a, fmt.Errorf("%w in recent data: the search timed out after %s; %s", sagastore.ErrNoSaga, searchTimeout, caseMatters)
 	}
 	a.Notes = caveats
 	return a, fmt.Errorf("%w for this ID: search matches whole values, and skips redacted fields and the data of encrypted events%s",

@@ -24,7 +24,7 @@ type OperatorAction struct {
 	Result string `json:"result,omitempty"`
 }
 
-const historySQL = `SELECT at, who, rtrim(replace(action || ' ', ' do ', ' call ')), reason, before, after FROM ebb.operator_actions
+const historySQL = `SELECT at, who, ` + actionWordsSQL + `, reason, before, after FROM ebb.operator_actions
 WHERE target = ANY ($1) ORDER BY at DESC, id DESC LIMIT 50`
 
 // OperatorActions returns the last 50 operator actions on an aggregate and its sagas, latest first.

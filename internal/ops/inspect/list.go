@@ -59,9 +59,8 @@ const stateSQL = `(SELECT o.state FROM ebb.sagas o WHERE ` + sameAggregate + `
 
 // listSQL describes the aggregates of a page of sagas s. Its arguments are the status of s, the query
 // for the page, and the sort direction.
-const listSQL = `SELECT s.aggregate_type, s.aggregate_id, %s, ` + stateSQL + `,
-	(SELECT e.created_at FROM ebb.events e
-		WHERE e.id = (SELECT o.id FROM ebb.sagas o WHERE ` + sameAggregate + ` ORDER BY o.aggregate_version, o.id LIMIT 1)),
+var listSQL = `SELECT s.aggregate_type, s.aggregate_id, %s, ` + stateSQL + `,
+	(SELECT f.created_at FROM ` + createdEventSQL("s") + `),
 	(SELECT max(o.updated_at) FROM ebb.sagas o WHERE ` + sameAggregate + `), s.at, s.id,
 	EXISTS (SELECT FROM ebb.erased_payloads o WHERE ` + sameAggregate + `),
 	ARRAY(` + remainingEffectsSQL + ` ORDER BY 1),
@@ -155,8 +154,13 @@ func (p Predicate) firstSagas(direction, indexed string) string {
 	}
 	p.Status = "" // the set and hasStatus apply it
 	tested := set.isFirst()
+	if set == allSagas { // s is the aggregate's first event, so the index of times applies the period
+		indexed += p.inPeriod("s.at")
+		p.Since = time.Time{}
+		p.Until = time.Time{}
+	}
 	if set == allSagas || p.hasOwnIndex() { // the planner may start from the filter
-		indexed += p.listConditions() + when(set == allSagas && !p.Until.IsZero(), "s.at < @until") // skips later aggregates
+		indexed += p.listConditions()
 	} else {
 		indexed += p.sourceCondition("s")
 		tested = "true" + p.listConditions() + " AND " + tested
@@ -174,16 +178,11 @@ func orderBy(at, id, direction string) string {
 // listConditions returns the conditions on the aggregate of a saga s.
 func (p Predicate) listConditions() string {
 	matches := p.sagaConditions(p.stepsBySaga())
-	sagas := "ebb.sagas o"
-	if during := p.timeConditions("oe"); during != "" {
-		matches += during
-		sagas = "ebb.sagas o JOIN ebb.events oe ON oe.id = o.id"
-	}
-	return p.sourceCondition("s") + p.aggregateConditions("s") +
+	return p.sourceCondition("s") + p.aggregateConditions("s") + p.createdInPeriod("s") +
 		when(p.State != "", stateSQL+" IN "+p.states()) +
 		when(p.State == saga.Compensated.String(), "NOT EXISTS ("+remainingEffectsSQL+")") +
 		when(p.State == saga.Completed.String(), "NOT EXISTS (SELECT FROM ebb.sagas o WHERE "+sameAggregate+" AND o.lacks_call)") +
-		when(matches != "", "EXISTS (SELECT FROM "+sagas+" WHERE "+sameAggregate+matches+")")
+		when(matches != "", "EXISTS (SELECT FROM ebb.sagas o WHERE "+sameAggregate+matches+")")
 }
 
 // pageArgs returns the arguments of listSQL that select the page.

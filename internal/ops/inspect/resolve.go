@@ -152,20 +152,25 @@ func splitReference(ctx context.Context, store *sagastore.Store, ref string) (ty
 	return types, ref, nil
 }
 
-func byAggregate(ctx context.Context, cfg StatusConfig, ref string) (out []Target, err error) {
-	types, ref, err := splitReference(ctx, cfg.Store, ref)
+func byAggregate(ctx context.Context, cfg StatusConfig, ref string) ([]Target, error) {
+	types, id, err := splitReference(ctx, cfg.Store, ref)
 	if err != nil {
 		return nil, err
 	}
+	return aggregatesWithID(ctx, cfg, types, id)
+}
+
+// aggregatesWithID returns the aggregates that have the ID and one of the types.
+func aggregatesWithID(ctx context.Context, cfg StatusConfig, types []string, id string) (out []Target, err error) {
 	// CollectRows returns the error
 	rows, _ := cfg.Pool.Query(ctx, `SELECT t FROM unnest($1::text[]) AS t
-		WHERE EXISTS (SELECT FROM ebb.sagas WHERE aggregate_type = t AND aggregate_id = $2) ORDER BY t`, types, ref)
+		WHERE EXISTS (SELECT FROM ebb.sagas WHERE aggregate_type = t AND aggregate_id = $2) ORDER BY t`, types, id)
 	stored, err := pgx.CollectRows(rows, pgx.RowTo[string])
 	if err != nil {
 		return nil, fmt.Errorf("find aggregate: %w", err)
 	}
 	for _, aggregate := range stored {
-		out = append(out, Target{Key: sagastore.Key{Type: aggregate, ID: ref}})
+		out = append(out, Target{Key: sagastore.Key{Type: aggregate, ID: id}})
 	}
 	return out, nil
 }

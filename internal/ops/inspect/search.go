@@ -80,11 +80,17 @@ const (
 // search collects the aggregates that contain a value, keeping the first match for each.
 type search struct {
 	StatusConfig
-	value      string
+	value      string   // without surrounding spaces
+	spellings  []string // see searchSpellings
+	customers  []string // the spellings that have matched a customer
 	matches    []Match
 	identified []Target // what the value is an ID of
 	incomplete bool
 	missingKey error // set if some IDs or bodies need a key that the process lacks
+}
+
+func newSearch(cfg StatusConfig, value string) *search {
+	return &search{StatusConfig: cfg, value: trim(value), spellings: searchSpellings(value)}
 }
 
 func (s *search) add(m Match) {
@@ -112,7 +118,7 @@ func (s *search) run(ctx context.Context) error {
 	if s.value == "" || !storable(s.value) {
 		return nil
 	}
-	unique, err := s.ids(ctx)
+	unique, err := s.closestIDs(ctx)
 	if err != nil {
 		return err
 	}
@@ -123,7 +129,7 @@ func (s *search) run(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	if err := s.facts(ctx, masks); err != nil {
+	if err := s.factsInAnyCase(ctx, masks); err != nil {
 		return fmt.Errorf("search customer and search IDs: %w", err)
 	}
 	if len(s.value) < minScanned || len(s.value) > maxScanned || s.value == render.Mask {
@@ -132,14 +138,56 @@ func (s *search) run(ctx context.Context) error {
 	return s.payloads(ctx, masks)
 }
 
-// ids matches the IDs of aggregates, events and calls. It reports whether the value identifies its target
-// beyond doubt.
-func (s *search) ids(ctx context.Context) (unique bool, err error) {
+// closestIDs matches the first spelling that is an ID, and discards the later ones. If none is, it matches the IDs of
+// aggregates in any case. It reports whether the value identifies its target beyond doubt.
+func (s *search) closestIDs(ctx context.Context) (unique bool, err error) {
+	for i, spelling := range s.spellings {
+		unique, err := s.ids(ctx, spelling)
+		if err != nil {
+			return false, err
+		}
+		if len(s.matches) > 0 {
+			s.spellings = s.spellings[:i+1]
+			return unique, nil
+		}
+	}
+	for _, spelling := range s.spellings {
+		if err := s.aggregatesInOtherCase(ctx, spelling); err != nil {
+			return false, err
+		}
+	}
+	return false, nil
+}
+
+// aggregatesInOtherCase matches the aggregates whose ID differs from a reference only in case.
+func (s *search) aggregatesInOtherCase(ctx context.Context, ref string) error {
+	types, id, err := splitReference(ctx, s.Store, ref)
+	if err != nil {
+		return err
+	}
+	cases, err := otherCases(ctx, s.Pool, aggregateCasesSQL, id)
+	if err != nil {
+		return err
+	}
+	for _, other := range cases {
+		targets, err := aggregatesWithID(ctx, s.StatusConfig, types, other)
+		if err != nil {
+			return err
+		}
+		for _, t := range targets {
+			s.addKey(t.Key, MatchID)
+		}
+	}
+	return nil
+}
+
+// ids matches the aggregates, events and calls that have exactly this ID. Its result is that of closestIDs.
+func (s *search) ids(ctx context.Context, id string) (unique bool, err error) {
 	for _, lookup := range []struct {
 		find finder
 		kind MatchKind
 	}{{byAggregate, MatchID}, {bySagaID, MatchEventID}, {byEventID, MatchEventID}, {byCancelID, MatchEventID}, {byCallKey, MatchKey}} {
-		targets, err := lookup.find(ctx, s.StatusConfig, s.value)
+		targets, err := lookup.find(ctx, s.StatusConfig, id)
 		if err != nil {
 			return false, err
 		}
@@ -151,8 +199,8 @@ func (s *search) ids(ctx context.Context) (unique bool, err error) {
 	if len(s.matches) != 1 {
 		return false, nil
 	}
-	_, err = saga.ParseID(s.value)
-	return err == nil || s.value == s.matches[0].Ref(), nil
+	_, err = saga.ParseID(id)
+	return err == nil || id == s.matches[0].Ref(), nil
 }
 
 // identifiesOne reports whether the value is an ID within one aggregate only.
@@ -185,25 +233,47 @@ const factsSQL = `SELECT e.aggregate_type, e.aggregate_id, e.kind FROM (
 		WHERE customer = ANY ($1) AND id <> ALL ($4::text[]::uuid[]) ORDER BY created_at + interval '0' DESC LIMIT $3)
 ) e JOIN ebb.sagas s USING (id) ORDER BY e.kind DESC, s.state IN ('COMPLETED', 'COMPENSATED'), e.created_at DESC, e.id DESC`
 
-// facts matches customer and search IDs.
-func (s *search) facts(ctx context.Context, masks eventMasks) error {
-	forms, err := s.Store.Keys.StoredForms(ctx, s.value)
+// factsInAnyCase matches the customer and search IDs that equal one of the spellings, except for case.
+func (s *search) factsInAnyCase(ctx context.Context, masks eventMasks) error {
+	for _, spelling := range s.spellings {
+		cases, err := otherCases(ctx, s.Pool, factCasesSQL, spelling)
+		if err != nil {
+			return err
+		}
+		for _, id := range append([]string{spelling}, cases...) {
+			if err := s.facts(ctx, masks, id); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
+}
+
+// facts matches the customer and search IDs that are exactly id.
+func (s *search) facts(ctx context.Context, masks eventMasks, id string) error {
+	forms, err := s.Store.Keys.StoredForms(ctx, id)
 	if _, missing := errors.AsType[*keyring.KeyError](err); missing {
 		s.missingKey = err
 	} else if err != nil {
 		return err
 	}
-	hiddenIDs, err := masks.hiddenMatches(ctx, s.StatusConfig, searchField, s.value, forms)
+	hiddenIDs, err := masks.hiddenMatches(ctx, s.StatusConfig, searchField, id, forms)
 	if err != nil {
 		return err
 	}
-	hiddenCustomers, err := masks.hiddenMatches(ctx, s.StatusConfig, customerField, s.value, forms)
+	hiddenCustomers, err := masks.hiddenMatches(ctx, s.StatusConfig, customerField, id, forms)
 	if err != nil {
 		return err
 	}
 	rows, _ := s.Pool.Query(ctx, factsSQL, forms, hiddenIDs, 2*maxMatches, hiddenCustomers) // ForEachRow returns the error
 	var m Match
-	_, err = pgx.ForEachRow(rows, []any{&m.Aggregate, &m.AggregateID, &m.Kind}, func() error { s.add(m); return nil })
+	_, err = pgx.ForEachRow(rows, []any{&m.Aggregate, &m.AggregateID, &m.Kind}, func() error {
+		s.add(m)
+		if m.Kind == MatchCustomer && !slices.Contains(s.customers, id) {
+			s.customers = append(s.customers, id)
+		}
+		return nil
+	})
 	return err
 }
 
