@@ -50,7 +50,7 @@ func (v aggregateView) Ref() string { return v.Explanation.Ref() }
 // if one of its events has failed, or has not been delivered.
 func (v aggregateView) Look() wording.Status {
 	switch {
-	case v.Explanation.UnmatchedCancel != 0:
+	case v.Explanation.DeadLetter != 0:
 		return wording.NeedsAction
 	case v.Status != wording.Completed:
 		return v.Status

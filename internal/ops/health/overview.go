@@ -31,6 +31,8 @@ type Source struct {
 	// Audit says whether its events are accounted for, and Coverage has the particulars.
 	Audit    Indicator
 	Coverage audit.Coverage
+	// DeadLetters is the number of open dead letters in its topic.
+	DeadLetters int64
 	// Stream is nil if the source has no table, or if its slot could not be read.
 	Stream *Stream
 	// LastEvent is the time of the latest record in its topic. It is zero if the topic is empty, and nil if
@@ -156,9 +158,11 @@ func (r *round) servicesIndicator(all []inspect.Finding) Indicator {
 
 // sourceStates describes the active sources, given the rest of the status.
 func (r *round) sourceStates(s Status) []Source {
+	work, _ := r.work() // checkSteps reports the error
 	var states []Source
 	for _, v := range r.sources.Active() {
 		state := Source{Version: v, TopicName: v.Topic(r.Namespace)}
+		state.DeadLetters = work.DeadLetters[state.TopicName]
 		subject := streamSubject(v.Aggregate)
 		for _, got := range r.results {
 			if got.Subject == subject {
@@ -174,8 +178,8 @@ func (r *round) sourceStates(s Status) []Source {
 		if i := slices.IndexFunc(s.Coverage, func(c audit.Coverage) bool { return c.Source == v.Aggregate }); i >= 0 {
 			state.Coverage = s.Coverage[i]
 		}
-		state.Audit = auditIndicator(state.Coverage, state.Findings)
-		state.Audit.Note = state.Coverage.Reason
+		state.Audit = auditIndicator(state.Coverage, state.Findings, state.DeadLetters)
+		state.Audit.Note = cmp.Or(state.Audit.Note, state.Coverage.Reason)
 		state.RepairUnconfirmed = Count(state.Findings, inspect.Error) == 0 && r.isRepairUnconfirmed(state)
 		if state.RepairUnconfirmed && state.Audit.Tone == Good {
 			state.Audit = Indicator{Text: "Repair not confirmed yet", Tone: Neutral, Note: "no new event has arrived since"}
@@ -194,16 +198,16 @@ func (s Status) UnlistedSourceFindings() []inspect.Finding {
 	})
 }
 
-// auditIndicator says whether the events of a source with some findings are accounted for. It gives no number,
-// because the audit does not count rows.
-func auditIndicator(c audit.Coverage, findings []inspect.Finding) Indicator {
+// auditIndicator says whether the events of a source with some findings and dead letters are accounted for. It gives
+// no number of events, because the audit does not count rows.
+func auditIndicator(c audit.Coverage, findings []inspect.Finding, deadLetters int64) Indicator {
 	switch {
 	case slices.ContainsFunc(findings, isGap) || hasCode(findings, TopicReset):
 		return Indicator{Text: eventsMissing, Tone: Bad}
 	case hasCode(findings, RecoveryRunning):
 		return Indicator{Text: headlines[RecoveryRunning].Title, Tone: Warn}
-	case hasCode(findings, inspect.DeadLettersOpen):
-		return Indicator{Text: "Events not delivered", Tone: Bad}
+	case deadLetters > 0:
+		return Indicator{Text: "Events not delivered", Tone: Bad, Note: wording.Quantity(deadLetters, "dead letter")}
 	case hasCode(findings, SourcePriorRows):
 		return Indicator{Text: headlines[SourcePriorRows].Title, Tone: Bad}
 	case c.State == audit.Stalled:

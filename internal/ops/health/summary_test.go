@@ -95,8 +95,9 @@ func TestAuditIndicator(t *testing.T) {
 		{audit.Coverage{State: audit.Unauditable, Through: at}, nil, Indicator{Text: "Not audited", Tone: Neutral}},
 		{audit.Coverage{}, nil, Indicator{Text: "Not audited yet", Tone: Neutral}},
 	} {
-		require.Equal(t, test.want, auditIndicator(test.coverage, test.findings))
+		require.Equal(t, test.want, auditIndicator(test.coverage, test.findings, 0))
 	}
+	require.Equal(t, Indicator{Text: "Events not delivered", Tone: Bad, Note: "2 dead letters"}, auditIndicator(audited, nil, 2))
 }
 
 func TestCaptureIndicator(t *testing.T) {

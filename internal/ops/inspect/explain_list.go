@@ -3,12 +3,14 @@ package inspect
 import (
 	"context"
 	"fmt"
+	"strings"
 
 	"github.com/jackc/pgx/v5"
 
 	"github.com/ebbline/ebb/internal/ops/explain"
 	"github.com/ebbline/ebb/internal/saga"
 	"github.com/ebbline/ebb/internal/store/sagastore"
+	"github.com/ebbline/ebb/internal/wording"
 )
 
 // headlineSagasSQL selects a few sagas of each given aggregate that have the same status as all of them, so that a
@@ -26,9 +28,15 @@ const headlineSagasSQL = `SELECT id FROM unnest($1::text[], $2::text[]) AS s (ag
 // ExplainList sets the headlines and steps of aggregates that List returned.
 func ExplainList(ctx context.Context, cfg StatusConfig, list []Summary) error {
 	var types, keys []string
+	var aggregates []sagastore.Key
 	for _, s := range list {
 		types = append(types, s.Aggregate)
 		keys = append(keys, s.ID)
+		aggregates = append(aggregates, s.Key())
+	}
+	undelivered, err := findUndelivered(ctx, cfg, aggregates)
+	if err != nil {
+		return err
 	}
 	rows, _ := cfg.Pool.Query(ctx, headlineSagasSQL, types, keys) // CollectRows returns the error
 	ids, err := pgx.CollectRows(rows, pgx.RowTo[saga.ID])
@@ -51,6 +59,14 @@ func ExplainList(ctx context.Context, cfg StatusConfig, list []Summary) error {
 		}
 		s.Headline = explain.OrderHeadline(own)
 		s.Steps = explain.DecidingSaga(own).Steps
+		event, exists := undelivered[s.Key()]
+		switch {
+		case !exists:
+		case s.Status == wording.NeedsAction:
+			s.Headline.Effect = strings.TrimPrefix(s.Headline.Effect+". ", ". ") + event.headline().Detail
+		default:
+			s.Headline = event.headline()
+		}
 	}
 	return nil
 }

@@ -35,8 +35,10 @@ type Explanation struct {
 	Aggregate   string `json:"source,omitempty"`
 	AggregateID string `json:"aggregateId,omitempty"`
 	Event       string `json:"event,omitempty"` // event type, commit time and read time
-	// UnmatchedCancel is the ID of the open dead letter of a cancel that found no create event, or zero.
-	UnmatchedCancel int64 `json:"-"`
+	// DeadLetter is the ID of an open dead letter that is an event of the aggregate, or zero. Undelivered reports
+	// whether Headline and Next are about it.
+	DeadLetter  int64 `json:"-"`
+	Undelivered bool  `json:"-"`
 	// Matches lists up to 50 aggregates that contain the search value.
 	Matches []Match `json:"matches,omitempty"`
 	// Customer is set if all of the matches are those of one customer. It has the stored spelling.
@@ -184,11 +186,13 @@ func WhySagas(ctx context.Context, cfg StatusConfig, sagas []sagastore.SagaView)
 	if err := a.addMissed(ctx, cfg); err != nil {
 		return a, err
 	}
-	if err := a.addUnstored(ctx, cfg); err != nil {
+	if err := a.addUndelivered(ctx, cfg, sagas); err != nil {
 		return a, err
 	}
-	if err := a.addUnmatchedCancel(ctx, cfg); err != nil {
-		return a, err
+	if a.DeadLetter == 0 {
+		if err := a.addUnstored(ctx, cfg); err != nil {
+			return a, err
+		}
 	}
 	a.Why = v.Aggregate.Type + " " + v.Aggregate.Key + ": " + a.Headline.String()
 	for _, note := range a.Notes {

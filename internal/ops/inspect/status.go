@@ -29,6 +29,8 @@ type Work struct {
 	Destinations []DestinationState // sorted by name
 	Sagas        SagaStats
 	Notes        []Note
+	// DeadLetters is the number of open dead letters in each topic that has any.
+	DeadLetters map[string]int64
 }
 
 // SagaStats summarizes all open sagas and up to 2,000 of the latest sagas from the past hour.
@@ -115,6 +117,10 @@ func ReadBlockedWork(ctx context.Context, cfg StatusConfig) (w Work, err error) 
 		return w, err
 	}
 	if err := markTotals(ctx, cfg, w.Blocked); err != nil {
+		return w, err
+	}
+	w.DeadLetters, err = countOpenDeadLetters(ctx, cfg.Pool)
+	if err != nil {
 		return w, err
 	}
 	w.Destinations, err = readDestinationStates(ctx, cfg, causes)

@@ -2,7 +2,6 @@ package inspect
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"strings"
 
@@ -52,23 +51,4 @@ func scanUnmatchedCancels(row pgx.CollectableRow) (Finding, error) {
 		c.Fix = c.Fix.AddNote("to list the others: " + suggest.ListDeadLetters().Code())
 	}
 	return c, nil
-}
-
-// addUnmatchedCancel adds the open unmatched cancel of the explained aggregate, if it has one.
-func (a *Explanation) addUnmatchedCancel(ctx context.Context, cfg StatusConfig) error {
-	var id int64
-	err := cfg.Pool.QueryRow(ctx, "SELECT id FROM ebb.dead_letters WHERE "+sagastore.OpenUnmatchedCancelSQL+
-		" AND cancel_source = $1 AND digest = sha256($2)", a.Aggregate, []byte(a.AggregateID)).Scan(&id)
-	if errors.Is(err, pgx.ErrNoRows) {
-		return nil
-	}
-	if err != nil {
-		return fmt.Errorf("find unmatched cancel: %w", err)
-	}
-	a.UnmatchedCancel = id
-	a.Notes = append(a.Notes, fmt.Sprintf("Its %s (dead letter %d)", sagastore.UnmatchedCancelReason, id))
-	if a.Next.IsZero() {
-		a.Next.Fix = DeadLetter{ID: id, Code: sagastore.DeadLetterUnmatchedCancel}.Advice()
-	}
-	return nil
 }

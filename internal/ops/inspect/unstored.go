@@ -73,17 +73,6 @@ func (a *Explanation) addUnstored(ctx context.Context, cfg StatusConfig) error {
 		return err
 	}
 	own := known.Of(a.Aggregate)
-	var held int64
-	err = cfg.Pool.QueryRow(ctx, `SELECT coalesce(min(id), 0) FROM ebb.held_events
-		WHERE (aggregate_type, aggregate_id, resolution) = ($1, $2, '')`, a.Aggregate, a.AggregateID).Scan(&held)
-	if err != nil {
-		return fmt.Errorf("find held events: %w", err)
-	}
-	if held != 0 {
-		a.Notes = append(a.Notes, "A recovery has put later events on hold, until an operator retries or dismisses them")
-		a.Next.Fix = suggest.Run(suggest.ShowDeadLetter(held))
-		return nil
-	}
 	unmentioned, err := cfg.Store.DeadLetters.CountUnmentioned(ctx)
 	if err != nil {
 		return err

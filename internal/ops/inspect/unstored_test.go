@@ -89,7 +89,7 @@ func TestWhy_ExplainsEventsThatAreNotStored(t *testing.T) {
 
 	apply("canceled_by: Canceled")
 	requireWhy("900", "rows from before the source", "ebb source backfill order --all --dry-run")
-	requireWhy("paid", "Canceled event 102 of order paid is dead letter 1", "ebb dlq retry 1")
+	requireWhy("paid", "Event not accepted. Its cancel is dead letter 1", "ebb dlq retry 1")
 
 	gap := cdc.Gap{Source: "order", Cause: cdc.RecordsExpired, Reason: "Kafka deleted records", Aggregates: []string{"pruned"}}
 	require.NoError(t, cdc.RecordGap(ctx, env.Pool, gap))
