@@ -8,6 +8,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/ebbline/ebb/internal/ops/bulk"
 	"github.com/ebbline/ebb/internal/ops/explain"
 	"github.com/ebbline/ebb/internal/ops/inspect"
 	"github.com/ebbline/ebb/internal/ops/resolve"
@@ -37,9 +38,25 @@ func chipsOf(page *url.URL, except ...string) []chip {
 		others.Del(name)
 		c := chip{Without: withQuery(page.EscapedPath(), others)}
 		c.Label, c.Value = describeParameter(name, query[name])
+		c.Label = cmp.Or(periodLabels(page)[name], c.Label)
 		chips = append(chips, c)
 	}
 	return chips
+}
+
+// periodLabels returns the labels of since and until, which name the time that they apply to on a page.
+func periodLabels(page *url.URL) map[string]string {
+	subject := "Created"
+	action := bulk.Action(page.Query().Get("action"))
+	switch {
+	case strings.HasPrefix(page.Path, "/deadletters"):
+		subject = "Stored"
+	case action == bulk.Replay, action == bulk.Redo:
+		subject = "Events"
+	case action == bulk.Resend:
+		subject = "Calls"
+	}
+	return map[string]string{"since": subject + " since", "until": subject + " before"}
 }
 
 // parameterLabels has the labels of the parameters that are not filters of sagas, unless the name will do.

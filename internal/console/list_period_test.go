@@ -33,8 +33,8 @@ func TestPeriod_CountsAnOrderOnce(t *testing.T) {
 	t.Parallel()
 	b := withTwoPeriods(t)
 	for period, want := range map[string]struct{ id, other, created string }{
-		"since=" + periodBoundary: {"new", "old", periodBoundary},
-		"until=" + periodBoundary: {"old", "new", "2026-03-01T23:59:59Z"},
+		"since=" + periodBoundary:  {"new", "old", periodBoundary},
+		"until=+" + periodBoundary: {"old", "new", "2026-03-01T23:59:59Z"},
 	} {
 		for _, filter := range []string{"", "&status=needs-action", "&step=PARKED", "&destination=to-trip"} {
 			require.Equal(t, want.id, b.ids("/aggregates?"+period+filter), period+filter)
@@ -83,4 +83,5 @@ func TestPeriod_ReplayReachesLaterEventOfOlderOrder(t *testing.T) {
 	b.exec("UPDATE ebb.sagas SET state = 'COMPLETED', attention = ''")
 	preview := b.get("/operations/new?action=redo&destination=to-trip&since=" + periodBoundary).text
 	require.Contains(t, preview, "/aggregates/trip/old")
+	require.Contains(t, textOf(preview), "Events since")
 }

@@ -29,6 +29,9 @@ func (v sourceView) Title() string { return wording.Capitalize(explain.Nouns([]s
 // ListPath returns the path of the source's list.
 func (v sourceView) ListPath() string { return listPath(v.Aggregate, "") }
 
+// CountDeadLetters returns the number of the source's open dead letters, such as "2 dead letters".
+func (v sourceView) CountDeadLetters() string { return wording.Quantity(v.DeadLetters, "dead letter") }
+
 // Definition returns the text of the source's file, in which credentials are references.
 func (v sourceView) Definition() string { return string(v.Text) }
 

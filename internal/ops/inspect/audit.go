@@ -13,6 +13,7 @@ import (
 	"github.com/jackc/pgx/v5/pgtype"
 
 	"github.com/ebbline/ebb/internal/destinations/render"
+	"github.com/ebbline/ebb/internal/parse/pasted"
 	"github.com/ebbline/ebb/internal/store/sagastore"
 )
 
@@ -126,7 +127,8 @@ func Audit(ctx context.Context, cfg StatusConfig, f AuditFilter, limit int) ([]A
 		when(f.Action != "", "strpos(lower(action), lower(@action)) > 0") + when(f.Target != "", hasTarget) +
 		when(!f.Since.IsZero(), "at >= @since") + when(!f.Until.IsZero(), "at < @until")
 	args := pgx.NamedArgs{
-		"at": at, "id": id, "limit": limit, "who": trim(f.Who), "action": trim(f.Action), "since": f.Since, "until": f.Until,
+		"at": at, "id": id, "limit": limit, "who": pasted.Trim(f.Who), "action": pasted.Trim(f.Action),
+		"since": f.Since, "until": f.Until,
 		"target": target, "types": types, "aggregate": aggregate,
 	}
 	rows, _ := cfg.Pool.Query(ctx, fmt.Sprintf(auditSQL, conditions), args) // CollectRows returns the error

@@ -15,6 +15,7 @@ import (
 	"github.com/jackc/pgx/v5/pgxpool"
 
 	"github.com/ebbline/ebb/internal/ops/explain"
+	"github.com/ebbline/ebb/internal/parse/pasted"
 	"github.com/ebbline/ebb/internal/store/sagastore"
 	"github.com/ebbline/ebb/internal/wording/suggest"
 )
@@ -116,8 +117,8 @@ func (f DeadLetterFilter) matching() (string, pgx.NamedArgs, error) {
 	if err := checkTimeRange(f.Since, f.Until); err != nil {
 		return "", nil, err
 	}
-	f.Topic = trim(f.Topic)
-	f.Cause = trim(f.Cause)
+	f.Topic = pasted.Trim(f.Topic)
+	f.Cause = pasted.Trim(f.Cause)
 	hasCause := "strpos(lower(reason), lower(@cause)) > 0"
 	if slices.Contains(sagastore.DeadLetterCodes, sagastore.DeadLetterCode(f.Cause)) {
 		hasCause = "code = @cause"

@@ -12,6 +12,7 @@ import (
 	"github.com/ebbline/ebb/internal/destinations/config"
 	"github.com/ebbline/ebb/internal/destinations/httpcall"
 	"github.com/ebbline/ebb/internal/destinations/render"
+	"github.com/ebbline/ebb/internal/parse/pasted"
 	"github.com/ebbline/ebb/internal/saga"
 	"github.com/ebbline/ebb/internal/sources"
 	"github.com/ebbline/ebb/internal/store/sagastore"
@@ -199,7 +200,7 @@ func (f Filter) matchCustomer(ctx context.Context, cfg StatusConfig) (customerMa
 	if err != nil {
 		return customerMatch{}, err
 	}
-	if trim(f.Customer) == f.Customer {
+	if pasted.Trim(f.Customer) == f.Customer {
 		return exact, nil
 	}
 	var exists bool
@@ -211,7 +212,7 @@ func (f Filter) matchCustomer(ctx context.Context, cfg StatusConfig) (customerMa
 	if exists {
 		return exact, nil
 	}
-	return masks.matchCustomer(ctx, cfg, trim(f.Customer))
+	return masks.matchCustomer(ctx, cfg, pasted.Trim(f.Customer))
 }
 
 // matchCustomer selects the events that have exactly this customer.

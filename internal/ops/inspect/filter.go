@@ -12,6 +12,7 @@ import (
 	"github.com/jackc/pgx/v5/pgxpool"
 
 	"github.com/ebbline/ebb/internal/ops/explain"
+	"github.com/ebbline/ebb/internal/parse/pasted"
 	"github.com/ebbline/ebb/internal/saga"
 	"github.com/ebbline/ebb/internal/store/sagastore"
 	"github.com/ebbline/ebb/internal/wording"
@@ -71,8 +72,8 @@ func (f Filter) Terms() []Term {
 		{Name: "direction", Value: f.Direction, Phrase: "in direction", Choices: []string{saga.Do.String(), saga.Undo.String()}},
 		{Name: "code", Value: string(f.Code), Phrase: "with code", Label: "Reason", Choices: texts(FilterCodes)},
 		{Name: "error", Value: f.Error, Phrase: "with error"},
-		{Name: "since", Value: f.Since, Phrase: "since", Label: "Created since"},
-		{Name: "until", Value: f.Until, Phrase: "until", Label: "Created before"},
+		{Name: "since", Value: f.Since, Phrase: "since"},
+		{Name: "until", Value: f.Until, Phrase: "until"},
 		{Name: "rejectedSince", Value: f.RejectedSince, Phrase: "rejected since", Label: "Rejected since"},
 		{Name: "rejectedUntil", Value: f.RejectedUntil, Phrase: "rejected before", Label: "Rejected before"},
 		// The customer is last, because MaskSelection drops what follows it.
@@ -101,14 +102,14 @@ var (
 // Normalize returns f without the spaces around its values, and with Status, State and Step in their printed spelling.
 // It keeps ID and Customer, which may really have spaces; Compile looks them up both ways.
 func (f Filter) Normalize() Filter {
-	f.Source = trim(f.Source)
-	f.Destination = trim(f.Destination)
-	f.Direction = trim(f.Direction)
-	f.Code = trim(f.Code)
-	f.Error = trim(f.Error)
-	f.Status = normalizeStatus(string(trim(f.Status)))
-	f.State = strings.ToUpper(trim(f.State))
-	f.Step = strings.ToUpper(trim(f.Step))
+	f.Source = pasted.Trim(f.Source)
+	f.Destination = pasted.Trim(f.Destination)
+	f.Direction = pasted.Trim(f.Direction)
+	f.Code = pasted.Trim(f.Code)
+	f.Error = pasted.Trim(f.Error)
+	f.Status = normalizeStatus(string(pasted.Trim(f.Status)))
+	f.State = strings.ToUpper(pasted.Trim(f.State))
+	f.Step = strings.ToUpper(pasted.Trim(f.Step))
 	return f
 }
 

@@ -18,6 +18,7 @@ import (
 	"github.com/ebbline/ebb/internal/destinations/config"
 	"github.com/ebbline/ebb/internal/destinations/render"
 	"github.com/ebbline/ebb/internal/parse/jsondoc"
+	"github.com/ebbline/ebb/internal/parse/pasted"
 	"github.com/ebbline/ebb/internal/saga"
 	"github.com/ebbline/ebb/internal/store/keyring"
 	"github.com/ebbline/ebb/internal/store/sagastore"
@@ -90,7 +91,7 @@ type search struct {
 }
 
 func newSearch(cfg StatusConfig, value string) *search {
-	return &search{StatusConfig: cfg, value: trim(value), spellings: searchSpellings(value)}
+	return &search{StatusConfig: cfg, value: pasted.Trim(value), spellings: searchSpellings(value)}
 }
 
 func (s *search) add(m Match) {

@@ -5,24 +5,15 @@ import (
 	"fmt"
 	"slices"
 	"strings"
-	"unicode"
 
 	"github.com/jackc/pgx/v5"
-)
 
-// trim removes the spaces and the invisible characters that surround a value pasted from an email or a spreadsheet.
-// It keeps a value that has nothing else, because an empty filter would match everything.
-func trim[T ~string](value T) T {
-	isPadding := func(r rune) bool { return unicode.IsSpace(r) || unicode.Is(unicode.Cf, r) }
-	if trimmed := strings.TrimFunc(string(value), isPadding); trimmed != "" {
-		return T(trimmed)
-	}
-	return value
-}
+	"github.com/ebbline/ebb/internal/parse/pasted"
+)
 
 // aggregateSpelling trims a filter's reference, unless an aggregate's ID really has those spaces.
 func aggregateSpelling(ctx context.Context, cfg StatusConfig, ref string) (string, error) {
-	if trim(ref) == ref || !storable(ref) {
+	if pasted.Trim(ref) == ref || !storable(ref) {
 		return ref, nil
 	}
 	found, err := byAggregate(ctx, cfg, ref)
@@ -32,15 +23,15 @@ func aggregateSpelling(ctx context.Context, cfg StatusConfig, ref string) (strin
 	if len(found) > 0 {
 		return ref, nil
 	}
-	return trim(ref), nil
+	return pasted.Trim(ref), nil
 }
 
 // searchSpellings returns the IDs that a search for a value may mean, best first: the value itself, the value without
 // spaces, and 100 for "#100". A filter ignores only spaces, because an action must not guess what it applies to.
 func searchSpellings(value string) []string {
-	spellings := []string{value, trim(value)}
-	if number, found := strings.CutPrefix(trim(value), "#"); found && number != "" {
-		spellings = append(spellings, trim(number))
+	spellings := []string{value, pasted.Trim(value)}
+	if number, found := strings.CutPrefix(pasted.Trim(value), "#"); found && number != "" {
+		spellings = append(spellings, pasted.Trim(number))
 	}
 	return slices.Compact(spellings)
 }

@@ -6,6 +6,8 @@ import (
 	"regexp"
 	"strings"
 	"time"
+
+	"github.com/ebbline/ebb/internal/parse/pasted"
 )
 
 var daysPattern = regexp.MustCompile(`^([0-9.]+)d([0-9].*)?$`)
@@ -29,7 +31,7 @@ var weeksPattern = regexp.MustCompile(`^([0-9.]+)w$`)
 
 // ParseAgo parses a positive duration before now, as in 1d or 2h ago. It also accepts a number of weeks, as in 1w.
 func ParseAgo(text string) (ago time.Duration, ok bool) {
-	text = strings.TrimSuffix(text, " ago")
+	text = strings.TrimSuffix(pasted.Trim(text), " ago")
 	if m := weeksPattern.FindStringSubmatch(text); m != nil {
 		text = strings.Repeat(m[1]+"h", 7*24)
 	}
@@ -47,6 +49,7 @@ func ParseTime(text string, now time.Time) (time.Time, error) {
 	if text == "" {
 		return time.Time{}, nil
 	}
+	text = pasted.Trim(text)
 	if ago, ok := ParseAgo(text); ok {
 		return now.Add(-ago).UTC(), nil
 	}
