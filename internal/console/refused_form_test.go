@@ -146,14 +146,19 @@ func TestRefusedFilter_NamesItsField(t *testing.T) {
 	b.parked("timeout")
 	require.Equal(t, 303, b.post("/api/destinations/inventory/pause", url.Values{"reason": {"maintenance"}}).status)
 	for path, field := range map[string]string{
-		"/aggregates?since=soon":                     "since",
-		"/aggregates?step=soon":                      "step",
-		"/aggregates?destination=inventry":           "destination",
-		"/audit?until=soon":                          "until",
-		"/api/sheet?destination=inventry":            "destination",
-		"/operations/new?action=retry&id=1&rate=-1":  "rate",
-		"/operations/new?action=retry&id=1&rate=1.5": "rate",
-		"/operations/new?action=retry&id=99":         "id",
+		"/aggregates?since=soon":                                           "since",
+		"/aggregates?step=soon":                                            "step",
+		"/aggregates?destination=inventry":                                 "destination",
+		"/aggregates?since=1h&until=2h":                                    "until",
+		"/operations/new?action=replay&since=1h":                           "destination",
+		"/operations/new?action=cancel&destination=inventory":              "step",
+		"/operations/new?action=resolve&id=1&resolution=":                  "resolution",
+		"/operations/new?action=resolve&id=1&resolution=manual&reference=": "reference",
+		"/audit?until=soon":                                                "until",
+		"/api/sheet?destination=inventry":                                  "destination",
+		"/operations/new?action=retry&id=1&rate=-1":                        "rate",
+		"/operations/new?action=retry&id=1&rate=1.5":                       "rate",
+		"/operations/new?action=retry&id=99":                               "id",
 	} {
 		t.Log(path)
 		call(t, b.console, "GET", path, nil, "Accept", browserAccepts).requireMarked(t, field)
@@ -174,7 +179,7 @@ func TestForms_AcceptWhatIsPlainlyMeant(t *testing.T) {
 	t.Parallel()
 	b := setup(t)
 	b.parked("timeout")
-	for _, query := range []string{"since=1w", "since=+2h+", "rate=+5%C2%A0&id=1"} {
+	for _, query := range []string{"since=1w", "since=+2h+", "rate=+5%C2%A0&id=1", "id=+1+"} {
 		require.NotEmpty(t, planIn(t, b.get("/operations/new?action=retry&"+query).text), query)
 	}
 	require.Contains(t, b.get("/aggregates?since=1w").text, "1w ago")

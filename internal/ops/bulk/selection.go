@@ -61,24 +61,29 @@ type Selection struct {
 // checkFilters returns ErrInvalid unless the action can apply every filter that is set.
 func (s Selection) checkFilters() error {
 	step := s.Normalize().Step
-	var problem string
 	switch {
 	case selections[s.Action] == nil:
-		problem = fmt.Sprintf("unknown action %q", s.Action)
+		return invalidField("action", fmt.Sprintf("unknown action %q", s.Action))
 	case s.Action != Resolve && (s.Resolution != resolve.Request{} || s.Sheet != nil):
-		problem = string(s.Action) + " takes no resolution"
+		return invalidField("action", string(s.Action)+" records no answer, so it takes no resolution")
 	case s.Action.replays() && s.Direction+s.Step+string(s.Code)+s.Error != "":
-		problem = string(s.Action) + " does not support the direction, step, code and error filters"
+		return invalidField("action", string(s.Action)+" does not support the direction, step, code and error filters")
 	case s.Action != Cancel && (step == inspect.StepActive || step == inspect.StepRejected || step == inspect.StepSkipped):
-		problem = s.Action.Verb() + " does not apply to steps that are " + wording.ForCode(step)
+		return invalidField("step", s.Action.Verb()+" does not apply to steps that are "+wording.ForCode(step))
 	case s.Action == Cancel && s.Destination+s.Direction != "" && s.ID+s.Step+string(s.Code)+s.Error == "" && s.IDs == nil:
 		// Almost every saga has a step at a destination, so this is probably not what the operator means.
-		problem = "a destination or direction alone also matches steps that succeeded; add a step filter, such as --step " +
-			inspect.StepParked
-	default:
-		return nil
+		const problem = "a destination or direction alone also matches steps that succeeded"
+		return &wording.FieldError{
+			Field: "step", Problem: problem + ". Choose which steps you mean",
+			Err: fmt.Errorf("%w: %s; add a step filter, such as --step %s", ErrInvalid, problem, inspect.StepParked),
+		}
 	}
-	return fmt.Errorf("%w: %s", ErrInvalid, problem)
+	return nil
+}
+
+// invalidField returns ErrInvalid for one field of a selection.
+func invalidField(field, problem string) error {
+	return &wording.FieldError{Field: field, Err: fmt.Errorf("%w: %s", ErrInvalid, problem)}
 }
 
 // Accepts reports whether the action can be applied to what a valid filter selects.
@@ -152,7 +157,7 @@ func (s Selection) Validate() error {
 	bounds.ExceptIDs = nil
 	switch {
 	case s.Action.needsDestination() && s.Destination == "":
-		return fmt.Errorf("%w: %s requires a destination", ErrInvalid, s.Action)
+		return invalidField("destination", string(s.Action)+" requires a destination")
 	case !bounds.HasFilters() && s.Action != Compensate:
 		return fmt.Errorf("%w: the selection matches everything; specify an ID or a filter, such as a customer or time range", ErrInvalid)
 	case s.Sheet != nil:
@@ -168,9 +173,15 @@ func validateResolution(r resolve.Request) error {
 	case r.Response != "":
 		return fmt.Errorf("%w: a response belongs to one step, so use an answer sheet to supply one for each", ErrInvalid)
 	case r.Action == "":
-		return fmt.Errorf("%w: choose a resolution to record for each step", ErrInvalid)
+		return &wording.FieldError{
+			Field: "resolution", Problem: "choose what to record",
+			Err: fmt.Errorf("%w: choose a resolution to record for each step", ErrInvalid),
+		}
 	case r.Verdict() == "":
-		return fmt.Errorf("%w: unknown resolution %q", ErrInvalid, r.Action)
+		return &wording.FieldError{
+			Field: "resolution", Problem: "choose one of the listed answers",
+			Err: fmt.Errorf("%w: unknown resolution %q", ErrInvalid, r.Action),
+		}
 	}
 	return r.Validate()
 }
@@ -225,7 +236,7 @@ func resolveCancelable(ctx context.Context, cfg inspect.StatusConfig, ref string
 		return t, err
 	}
 	if !isCreate {
-		return t, fmt.Errorf("%w: %q is not an aggregate or its create event; it belongs to %s", ErrInvalid, ref, t.Key)
+		return t, invalidField("id", fmt.Sprintf("%q is not an aggregate or its create event; it belongs to %s", ref, t.Key))
 	}
 	return t, nil
 }

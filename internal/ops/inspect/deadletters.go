@@ -17,6 +17,7 @@ import (
 	"github.com/ebbline/ebb/internal/ops/explain"
 	"github.com/ebbline/ebb/internal/parse/pasted"
 	"github.com/ebbline/ebb/internal/store/sagastore"
+	"github.com/ebbline/ebb/internal/wording"
 	"github.com/ebbline/ebb/internal/wording/suggest"
 )
 
@@ -138,7 +139,7 @@ func DeadLetterIDs(ctx context.Context, pool *pgxpool.Pool, f DeadLetterFilter) 
 	}
 	for i, id := range f.IDs {
 		if slices.Contains(f.IDs[:i], id) {
-			return nil, fmt.Errorf("%w: dead letter %d is named twice", ErrInvalidFilter, id)
+			return nil, &wording.FieldError{Field: "id", Err: fmt.Errorf("%w: dead letter %d is named twice", ErrInvalidFilter, id)}
 		}
 		if _, err := readDeadLetter(ctx, pool, id); err != nil {
 			return nil, err

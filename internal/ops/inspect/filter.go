@@ -128,7 +128,8 @@ func (f Filter) Validate() error {
 
 func checkTimeRange(since, until time.Time) error {
 	if !until.IsZero() && !since.Before(until) {
-		return fmt.Errorf("%w: the start time %s is not before the end time %s", ErrInvalidFilter, formatTime(&since), formatTime(&until))
+		err := fmt.Errorf("%w: the start time %s is not before the end time %s", ErrInvalidFilter, formatTime(&since), formatTime(&until))
+		return &wording.FieldError{Field: "until", Err: err}
 	}
 	return nil
 }
@@ -218,7 +219,8 @@ func (f Filter) target(ctx context.Context, cfg StatusConfig, lookup Lookup) (Ta
 		return Target{}, err
 	}
 	if f.Source != "" && t.Key.Type != f.Source {
-		return Target{}, fmt.Errorf("%w: %s does not belong to source %s", ErrInvalidFilter, t.Key, f.Source)
+		err := fmt.Errorf("%w: %s does not belong to source %s", ErrInvalidFilter, t.Key, f.Source)
+		return Target{}, &wording.FieldError{Field: "id", Err: err}
 	}
 	return t, nil
 }
