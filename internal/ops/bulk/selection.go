@@ -253,6 +253,8 @@ func (s Selection) describe(aggregates string) string {
 	switch s.Resolution.Action {
 	case explain.NotNeeded:
 		desc = "given-up calls"
+	case explain.StopUndo:
+		desc = "undoing at rejected undos"
 	case explain.SendNow:
 		desc = "delayed calls"
 	case explain.AcceptConflict, explain.DismissConflict:
