@@ -183,6 +183,9 @@ func WhySagas(ctx context.Context, cfg StatusConfig, sagas []sagastore.SagaView)
 			return a, err
 		}
 	}
+	if err := a.addUndoOutputs(ctx, cfg, sagas); err != nil {
+		return a, err
+	}
 	if err := a.addMissed(ctx, cfg); err != nil {
 		return a, err
 	}
