@@ -94,11 +94,28 @@ func printPlan(w io.Writer, plan bulk.Plan) {
 	for _, note := range plan.Notes {
 		fmt.Fprintln(w, escape(note))
 	}
+	if plan.Rows != nil {
+		printSheetRows(w, plan.Rows)
+		fmt.Fprintln(w)
+	}
 	rows := make([][]string, len(plan.Steps))
 	for i, p := range plan.Steps {
 		rows[i] = []string{orDash(p.Destination), string(p.Effect), strconv.Itoa(p.Steps), orDash(escape(p.Reason))}
 	}
 	printTable(w, "steps selected", []string{"DESTINATION", "EFFECT", "STEPS", "REASON"}, rows)
+	if plan.Rows == nil {
+		printAggregates(w, plan)
+	}
+	for _, x := range plan.Totals {
+		fmt.Fprintf(w, "%s: %d  %s\n", explain.Nouns(plan.TotalSources), x.Aggregates, describeTotal(plan.TotalSources, x.Amount, x.Currency))
+	}
+	if plan.Seconds > 0 {
+		fmt.Fprintf(w, "estimated duration: at least %s due to rate limits\n", time.Duration(plan.Seconds)*time.Second)
+	}
+}
+
+// printAggregates lists what a plan sends for each aggregate.
+func printAggregates(w io.Writer, plan bulk.Plan) {
 	for _, o := range plan.Aggregates {
 		if undos := o.Undos(); len(undos) > 0 {
 			fmt.Fprintf(w, "%s %s: %s\n", o.Aggregate, escape(o.AggregateID), escape(strings.Join(undos, ", ")))
@@ -106,12 +123,6 @@ func printPlan(w io.Writer, plan bulk.Plan) {
 	}
 	printResolvedCalls(w, plan)
 	printResolutionExamples(w, plan)
-	for _, x := range plan.Totals {
-		fmt.Fprintf(w, "%s: %d  %s\n", explain.Nouns(plan.TotalSources), x.Aggregates, describeTotal(plan.TotalSources, x.Amount, x.Currency))
-	}
-	if plan.Seconds > 0 {
-		fmt.Fprintf(w, "estimated duration: at least %s due to rate limits\n", time.Duration(plan.Seconds)*time.Second)
-	}
 }
 
 // printResolvedCalls lists every call that the resolutions of an operation let Ebb send.
@@ -143,7 +154,7 @@ func printResolutionExamples(w io.Writer, plan bulk.Plan) {
 			switch {
 			case step.StoredUndo != "":
 				text = "undo at " + step.Destination + ", sent only if needed later: " + step.StoredUndo
-			case step.Effect == bulk.Unchanged, step.Effect == bulk.StaysInDoubt:
+			case step.Effect == bulk.Unchanged:
 				text = string(step.Effect) + ": " + step.Reason
 			default:
 				continue

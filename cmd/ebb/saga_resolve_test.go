@@ -176,11 +176,16 @@ func TestSagaAnswer_RecordsReturnedSheet(t *testing.T) {
 	file := writeTemp(t, strings.Join(lines, "\n"))
 
 	preview := run(exitOK, "saga", "answer", file, "--dry-run")
-	require.Contains(t, preview, "order 1043: call crm\n")
-	require.Contains(t, preview, "order 1044: stays in doubt: its answer is blank\n")
+	require.Regexp(t, `EFFECT\n4 +order 1043 +not-happened +record crm, call crm\n2 +order 1041 +happened +record crm`, preview)
+	require.Regexp(t, `\n5 +order 1044 +- +none: its answer is blank\n`, preview)
+	workbook := writeTemp(t, run(exitOK, "saga", "sheet", "--destination", "crm", "--format", "xlsx"))
+	require.Regexp(t, "order 1044 .* its answer is blank", run(exitOK, "saga", "answer", workbook, "--dry-run"))
+	mistaken := strings.NewReplacer("rejected", "declined", "not-happened", "no", lines[4][:6], "typo").Replace(strings.Join(lines, "\n"))
+	refusal := run(exitUsage, "saga", "answer", writeTemp(t, mistaken), "--dry-run")
+	require.Regexp(t, `\n *line 3: .*declined.*\n *line 4: .*\n *line 5: .*is unknown`, refusal)
 	require.NotRegexp(t, "(?i)skip|resolve", preview)
 	fromQuery := "question,answer,why_blank\n" + strings.Split(lines[1], ",")[0] + ",,the amount or currency differs\n"
-	require.Contains(t, run(exitOK, "saga", "answer", writeTemp(t, fromQuery), "--dry-run"), "order 1041: stays in doubt: its answer is blank")
+	require.Regexp(t, "order 1041 .* its answer is blank", run(exitOK, "saga", "answer", writeTemp(t, fromQuery), "--dry-run"))
 	single := run(exitOK, "saga", "record", "rejected", "1044", "crm", "--dry-run", "--registry", stream.New(t, 1).Registry())
 	require.Contains(t, single, "Plan: Record the crm call of order 1044 as rejected.")
 	plan := regexp.MustCompile(`--plan (\S+)`).FindStringSubmatch(preview)[1]

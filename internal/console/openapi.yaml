@@ -347,12 +347,15 @@ paths:
       parameters:
         - { name: destination, in: query, required: true, schema: { type: string } }
         - { name: direction, in: query, schema: { enum: [do, undo], default: do } }
+        - { name: format, in: query, description: A spreadsheet keeps IDs as text only in xlsx, schema: { enum: [csv, xlsx], default: csv } }
         - { name: since, in: query, description: Selects the events at or after this time, schema: { type: string, format: date-time } }
         - { name: until, in: query, description: Selects the events before this time, schema: { type: string, format: date-time } }
       responses:
         "200":
           description: One row for each call, with a blank answer
-          content: { text/csv: { schema: { type: string } } }
+          content:
+            text/csv: { schema: { type: string } }
+            application/vnd.openxmlformats-officedocument.spreadsheetml.sheet: { schema: { type: string } }
         default: { $ref: "#/components/responses/Problem" }
   /api/plan/sheet:
     post:
@@ -831,6 +834,19 @@ components:
                     storedUndo: { type: string, description: "The undo request that a resolution stores, which is sent if the saga is compensated later" }
         totals: { type: array, items: { type: object, required: [aggregates], properties: { aggregates: { type: integer }, currency: { type: string }, amount: { type: string } } } }
         notes: { type: array, items: { type: string }, description: Sentences about an answer sheet }
+        rows:
+          type: array
+          description: The rows of an answer sheet, with mistakes first, and then the answers that move money
+          items:
+            type: object
+            properties:
+              line: { type: integer, description: Absent for a call in doubt that has no row }
+              source: { type: string }
+              aggregateId: { type: string }
+              answer: { enum: [happened, not-happened, rejected] }
+              unused: { type: string, description: Why the answer is not recorded }
+              mistake: { type: boolean, description: The row is unused although it is neither blank nor out of date }
+              steps: { $ref: "#/components/schemas/Plan/properties/aggregates/items/properties/steps" }
         laterEvents:
           type: array
           description: The events that have followed the creates which a cancel undoes

@@ -3,8 +3,8 @@ package console
 import (
 	"bytes"
 	"cmp"
+	"crypto/rand"
 	"errors"
-	"fmt"
 	"net/http"
 	"strings"
 	"time"
@@ -12,6 +12,7 @@ import (
 	"github.com/ebbline/ebb/internal/ops/bulk"
 	"github.com/ebbline/ebb/internal/ops/inspect"
 	"github.com/ebbline/ebb/internal/ops/sheet"
+	"github.com/ebbline/ebb/internal/parse/spreadsheet"
 )
 
 // sheetPlanPath is the only route whose body may exceed maxInput, or have a file.
@@ -35,13 +36,18 @@ func (c *Console) sheetPage(r *http.Request) (v sheetView, err error) {
 // downloadSheet responds with the answer sheet for a destination's calls in doubt.
 func (c *Console) downloadSheet(w http.ResponseWriter, r *http.Request) error {
 	var in struct {
-		Destination string    `json:"destination"`
-		Direction   string    `json:"direction"`
-		Since       time.Time `json:"since"`
-		Until       time.Time `json:"until"`
+		Destination string             `json:"destination"`
+		Direction   string             `json:"direction"`
+		Since       time.Time          `json:"since"`
+		Until       time.Time          `json:"until"`
+		Format      spreadsheet.Format `json:"format"`
 	}
 	if err := readQuery(r, &in); err != nil {
 		return err
+	}
+	format := cmp.Or(in.Format, spreadsheet.CSV)
+	if format != spreadsheet.CSV && format != spreadsheet.XLSX {
+		return &inputError{errors.New("format must be csv or xlsx")}
 	}
 	filter := inspect.Filter{Destination: in.Destination, Direction: in.Direction, Since: in.Since, Until: in.Until}
 	questions, err := bulk.Questions(r.Context(), c.configFor(r), filter)
@@ -49,12 +55,10 @@ func (c *Console) downloadSheet(w http.ResponseWriter, r *http.Request) error {
 		return err
 	}
 	var b bytes.Buffer
-	if err := sheet.Write(&b, questions); err != nil {
+	if err := sheet.Write(&b, questions, format); err != nil {
 		return err
 	}
-	name := filter.Destination + "-" + cmp.Or(filter.Direction, "do") + ".csv"
-	w.Header().Set("Content-Disposition", fmt.Sprintf("attachment; filename=%q", name))
-	write(w, http.StatusOK, "text/csv; charset=utf-8", b.Bytes())
+	writeDownload(w, filter.Destination+"-"+cmp.Or(filter.Direction, "do"), format, b.Bytes())
 	return nil
 }
 
@@ -70,10 +74,13 @@ type sheetInput struct {
 const sheetFileField = "file"
 
 // readSheet reads the file that a request uploads, or else the text of its sheet.
-func readSheet(r *http.Request, text string) ([]sheet.Answer, error) {
+func readSheet(r *http.Request, text string) (*bulk.Sheet, error) {
 	file, _, err := r.FormFile(sheetFileField)
+	if errors.Is(err, http.ErrMissingFile) && strings.TrimSpace(text) == "" {
+		return nil, invalidField(sheetFileField, "choose the file with your answers, or paste them", errors.New("the sheet is missing"))
+	}
 	if errors.Is(err, http.ErrMissingFile) || errors.Is(err, http.ErrNotMultipart) {
-		return sheet.Read(strings.NewReader(text))
+		return bulk.ReadSheet(strings.NewReader(text))
 	}
 	if err != nil {
 		return nil, err
@@ -82,22 +89,38 @@ func readSheet(r *http.Request, text string) ([]sheet.Answer, error) {
 	if strings.TrimSpace(text) != "" {
 		return nil, &inputError{errors.New("the form has both a file and a pasted sheet; remove one of them")}
 	}
-	return sheet.Read(file)
+	return bulk.ReadSheet(file)
 }
 
 // previewSheet previews the answers of a sheet.
 func (c *Console) previewSheet(w http.ResponseWriter, r *http.Request) error {
+	if r.MultipartForm == nil {
+		return c.writeSheetPreview(w, r)
+	}
+	// After Back, Chrome revives the form with its file as it was, and shows its own error page if the file has changed.
+	// It loads the form again only if a cookie has changed, so this one has a new value each time. Nothing reads it.
+	http.SetCookie(w, &http.Cookie{Name: "ebb_upload", Value: rand.Text(), Path: "/", HttpOnly: true, SameSite: http.SameSiteStrictMode})
+	err := c.writeSheetPreview(w, r)
+	if err != nil {
+		// The browser's Back button can return to the refused form only if it is stored. It has the user's own input and its mistakes.
+		w.Header().Set("Cache-Control", "private, no-cache")
+	}
+	return err
+}
+
+func (c *Console) writeSheetPreview(w http.ResponseWriter, r *http.Request) error {
 	r.PostForm.Del(sheetFileField) // a browser sends it as an empty text if no file is chosen
 	var in sheetInput
 	isForm, err := readInput(r, &in)
 	if err != nil {
 		return &inputError{err}
 	}
-	answers, err := readSheet(r, in.Sheet)
+	filled, err := readSheet(r, in.Sheet)
 	if err != nil {
 		return err
 	}
-	filled := &bulk.Sheet{Answers: answers, Status: in.ResponseStatus, WithoutResponse: in.WithoutResponse}
+	filled.Status = in.ResponseStatus
+	filled.WithoutResponse = in.WithoutResponse
 	plan, err := bulk.Preview(r.Context(), c.configFor(r), bulk.Selection{Action: bulk.Resolve, Sheet: filled}, 0, nil)
 	if err != nil {
 		return err
@@ -109,6 +132,10 @@ func (c *Console) previewSheet(w http.ResponseWriter, r *http.Request) error {
 	if err != nil {
 		return err
 	}
-	v := planView{Table: &table, IsSheet: true, Submit: "/api/operations", Back: "/operations/sheet"}
+	v := sheetPlanView{planView: planView{Table: &table, IsSheet: true, Submit: "/api/operations", Back: "/operations/sheet"}}
+	v.SheetRows, err = c.sheetRows(r.Context(), &table)
+	if err != nil {
+		return err
+	}
 	return c.render(w, r, http.StatusOK, "plan", layoutData{View: v})
 }

@@ -25,6 +25,7 @@ var routeTable = []route{
 	{"GET", "/find", signin.Viewer, (*Console).find},
 	{"GET", "/aggregates", signin.Viewer, livePage("aggregates", (*Console).list)},
 	{"GET", "/aggregates.csv", signin.Viewer, (*Console).export},
+	{"GET", "/aggregates.xlsx", signin.Viewer, (*Console).export},
 	{"GET", "/aggregates/{source}/{aggregateId}", signin.Viewer, livePage("aggregate", (*Console).aggregatePage)},
 	{"GET", "/aggregates/{source}/{aggregateId}/cancel", signin.Operator, staticPage("confirm", (*Console).cancelPreview)},
 	{"POST", "/api/aggregates/{source}/{aggregateId}/cancel", signin.Operator, actionHandler((*Console).cancel)},

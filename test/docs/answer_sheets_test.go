@@ -18,6 +18,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/ebbline/ebb/internal/ops/sheet"
+	"github.com/ebbline/ebb/internal/parse/spreadsheet"
 	"github.com/ebbline/ebb/test/testkit"
 )
 
@@ -392,7 +393,7 @@ func (r awkwardReport) followGuide(t *testing.T, conn *pgconn.PgConn, questions 
 	}
 
 	files := map[string]*bytes.Buffer{"sheet.csv": {}, "charges.csv": bytes.NewBufferString(chargesHeader + rows), "answers.csv": {}}
-	require.NoError(t, sheet.Write(files["sheet.csv"], questions))
+	require.NoError(t, sheet.Write(files["sheet.csv"], questions, spreadsheet.CSV))
 	for _, step := range psqlStep.FindAllStringSubmatch(script, -1) {
 		err := conn.Exec(t.Context(), step[1]).Close()
 		require.NoError(t, err)

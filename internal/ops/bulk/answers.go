@@ -6,6 +6,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"io"
 	"slices"
 	"strings"
 
@@ -27,6 +28,30 @@ type Sheet struct {
 	Status int
 	// WithoutResponse accepts a call that happened although its row lacks what the undo or a later step reads.
 	WithoutResponse bool
+
+	// unreadable has the mistakes of the rows that are missing from Answers.
+	unreadable []sheet.Mistake
+}
+
+// ReadSheet reads a sheet with [sheet.Read]. If only some of its rows have mistakes, it leaves the refusal to [Preview], whose
+// [*sheet.MistakesError] also names the mistakes in the other rows.
+func ReadSheet(r io.Reader) (*Sheet, error) {
+	answers, err := sheet.Read(r)
+	if refusal, ok := errors.AsType[*sheet.MistakesError](err); ok && len(answers) > 0 {
+		return &Sheet{Answers: answers, unreadable: refusal.Mistakes}, nil
+	}
+	if err != nil {
+		return nil, err
+	}
+	return &Sheet{Answers: answers}, nil
+}
+
+func (s *Sheet) rowsByQuestion() map[string][]sheet.Answer {
+	rows := map[string][]sheet.Answer{}
+	for _, row := range s.Answers {
+		rows[row.Question] = append(rows[row.Question], row)
+	}
+	return rows
 }
 
 // validateSheet returns ErrInvalid or resolve.ErrInvalid if the selection has an option that its sheet cannot apply.
@@ -76,34 +101,22 @@ func (p *planner) selectFromSheet(ctx context.Context) ([]sagastore.SelectedStep
 	if err != nil {
 		return nil, err
 	}
-	rows := map[string][]sheet.Answer{}
-	for _, row := range p.sheet.Answers {
-		rows[row.Question] = append(rows[row.Question], row)
-	}
+	rows := p.sheet.rowsByQuestion()
 
 	type subject struct {
 		dest string
 		dir  saga.Direction
 	}
 	subjects := map[subject]bool{}
-	stale := len(p.sheet.Answers)
 	for _, call := range calls {
-		if matching := rows[call.question()]; len(matching) > 0 {
+		if len(rows[call.question()]) > 0 {
 			subjects[subject{call.Dest, call.Dir}] = true
-			stale -= len(matching)
 		}
 	}
-	if len(subjects) == 0 {
-		return nil, fmt.Errorf("%w: none of its questions is open; they have been answered, or their calls may have been sent since, "+
-			"so start again with a new sheet", sheet.ErrInvalid)
-	}
-	if stale > 0 {
-		p.plan.Notes = []string{"Rows that are ignored, because their questions are no longer open: " + wording.Number(stale) + "."}
-	}
-
 	calls = slices.DeleteFunc(calls, func(call doubtfulCall) bool { return !subjects[subject{call.Dest, call.Dir}] })
 	reviser := endpoint.NewReviser(endpoint.StoreOf(p.cfg.Store))
 	steps := make([]sagastore.SelectedStep, len(calls))
+	p.calls = calls
 	p.answers = map[sagastore.SelectedStep]answer{}
 	for i, call := range calls {
 		steps[i] = call.SelectedStep

@@ -1,6 +1,7 @@
 package bulk
 
 import (
+	"cmp"
 	"encoding/base64"
 	"fmt"
 	"strings"
@@ -214,6 +215,53 @@ func TestSheet_LeavesUnusableRowsInDoubt(t *testing.T) {
 		"16": "another aggregate_id", "17": "lacks response.id",
 	})
 	require.Equal(t, 4, plan.Items)
+}
+
+// csvSheet returns the selection for a file with the given rows after its header. A row starts with the order that it is for.
+func (b *bundle) csvSheet(rows ...string) Selection {
+	b.Helper()
+	questions := b.questions()
+	file := "question,answer,response\n"
+	for _, row := range rows {
+		order, cells, _ := strings.Cut(row, ",")
+		file += cmp.Or(questions[order].ID, order) + "," + cells + "\n"
+	}
+	filled, err := ReadSheet(strings.NewReader(file))
+	require.NoError(b, err)
+	return Selection{Action: Resolve, Sheet: filled}
+}
+
+func TestSheet_NamesMistakesOfReadingAndPlanningTogether(t *testing.T) {
+	t.Parallel()
+	b := setupCharges(t, 4)
+	s := b.csvSheet("1,happened,{}", "2,hapened,", "q123,rejected,", "3,rejected,", "4,happened,ch_4")
+	_, err := Preview(t.Context(), b.config(), s, 0, nil)
+	require.ErrorIs(t, err, sheet.ErrInvalid)
+	require.Regexp(t, `:\nline 2: .*lacks.*\nline 3: .*hapened.*\nline 4: .*"q123" is unknown.*\nline 6: .*JSON.*$`, err.Error())
+	require.Zero(t, b.count("SELECT count(*) FROM ebb.plans"))
+
+	_, err = Preview(t.Context(), b.config(), b.csvSheet("q123,rejected,"), 0, nil)
+	require.ErrorContains(t, err, `line 2: the question "q123" is unknown`)
+}
+
+func TestSheet_ListsMistakesAndThenWhatIsSent(t *testing.T) {
+	t.Parallel()
+	b := setupCharges(t, 6)
+	b.cancel(3)
+	plan := b.preview(b.csvSheet(
+		"1,,", `2,happened,"{""id"":2,""code"":""ok""}"`, sheet.QuestionID("closed")+",rejected,", "4,not-happened,",
+		`3,happened,"{""id"":3,""code"":""ok""}"`, "5,happened,{}", "q123,rejected,",
+	))
+	var got []string
+	for _, row := range plan.Rows {
+		got = append(got, fmt.Sprintf("%d %s %t", row.Line, row.Answer, row.IsMistake))
+	}
+	require.Equal(t, []string{
+		"7 happened true", "8 rejected true", "6 happened false", "5 not-happened false", "3 happened false",
+		"2  false", "4 rejected false", "0  false",
+	}, got)
+	require.Contains(t, plan.Rows[2].Steps[1].Undo, "3")
+	require.Contains(t, plan.Rows[6].Unused, "no longer open")
 }
 
 func TestResolve_RefusesWhatTheSheetRefuses(t *testing.T) {

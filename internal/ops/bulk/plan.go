@@ -75,6 +75,8 @@ type Plan struct {
 	Seconds int64 `json:"seconds,omitempty"`
 	// Notes are sentences about the selection's answer sheet.
 	Notes []string `json:"notes,omitempty"`
+	// Rows lists the rows of that sheet, and the calls that it leaves without one. The most important come first.
+	Rows []PlannedRow `json:"rows,omitempty"`
 	// AsksForDecision reports that a cancel meets a pivot, so that an operator must then keep or undo the completed steps.
 	AsksForDecision bool `json:"-"`
 	// LeftOut is the effect of the steps that match but are not acted on: Skip, Unchanged or StaysInDoubt.
@@ -137,6 +139,11 @@ func NewPlan(ctx context.Context, cfg inspect.StatusConfig, s Selection, rate in
 	}
 	if err := p.build(ctx, queryArgs(s, predicate)); err != nil {
 		return Plan{}, fmt.Errorf("plan: %w", err)
+	}
+	if s.Sheet != nil {
+		if err := p.listRows(ctx); err != nil {
+			return Plan{}, err
+		}
 	}
 	if s.ID != "" {
 		s.ID = named.Key.String() // it may have been a UUID
@@ -363,8 +370,10 @@ type planner struct {
 	predicate    inspect.Predicate
 	resolution   resolve.Request
 	sheet        *Sheet
+	calls        []doubtfulCall                    // that sheet asks about
 	answers      map[sagastore.SelectedStep]answer // from sheet
 	fingerprints map[sagastore.SelectedStep]string
+	effects      map[sagastore.SelectedStep][]PlannedStep // on the step itself, and then on others
 	// repeatedCreates counts the planned calls whose event is an extra create.
 	repeatedCreates int
 }
@@ -374,7 +383,8 @@ func newPlanner(cfg inspect.StatusConfig, s Selection) *planner {
 		cfg: cfg, action: s.Action,
 		counts: map[PlannedSteps]int{}, included: map[sagastore.Key]int{}, skipped: map[sagastore.SelectedStep]bool{},
 		resolution: s.Resolution, sheet: s.Sheet, fingerprints: map[sagastore.SelectedStep]string{},
-		plan: Plan{Header: Header{Action: s.Action, target: s.Target()}, LeftOut: s.leftOutEffect()},
+		effects: map[sagastore.SelectedStep][]PlannedStep{},
+		plan:    Plan{Header: Header{Action: s.Action, target: s.Target()}, LeftOut: s.leftOutEffect()},
 	}
 }
 

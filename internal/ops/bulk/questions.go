@@ -2,7 +2,6 @@ package bulk
 
 import (
 	"context"
-	"crypto/sha256"
 	"fmt"
 	"slices"
 	"time"
@@ -28,10 +27,9 @@ type doubtfulCall struct {
 
 // question returns the ID of the call's row. An answer is true only of the attempts that the operator has looked for, so the
 // ID changes with each further one. The epoch counts the attempts that Ebb has recorded, and sentUntil covers those that a
-// failover may have lost. The first letter keeps a spreadsheet from taking the ID for a number.
+// failover may have lost.
 func (c doubtfulCall) question() string {
-	sum := sha256.Sum256(fmt.Appendln(nil, c.Saga, c.Dest, c.Dir, c.Epoch, c.sentUntil.UnixMicro()))
-	return fmt.Sprintf("q%x", sum[:10])
+	return sheet.QuestionID(c.Saga, c.Dest, c.Dir, c.Epoch, c.sentUntil.UnixMicro())
 }
 
 // findDoubtfulCalls returns the parked steps in doubt that match a predicate, with each aggregate's earlier events first.

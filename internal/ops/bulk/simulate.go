@@ -42,7 +42,7 @@ func (p *planner) simulate(ctx context.Context, steps []sagastore.SelectedStep) 
 // follows from it.
 func (p *planner) add(ctx context.Context, results []sagastore.Released) error {
 	var steps []PlannedStep
-	var keys []sagastore.Key // of each step
+	var causes []sagastore.SelectedStep // of each step
 	planned := map[inspect.Call]*sagastore.CorrectedUndo{}
 	for _, r := range results {
 		p.fingerprints[r.SelectedStep] = r.Impact.Fingerprint
@@ -57,14 +57,15 @@ func (p *planner) add(ctx context.Context, results []sagastore.Released) error {
 		}
 		for _, step := range p.describeResult(r) {
 			steps = append(steps, step)
-			keys = append(keys, p.aggregates[r.Saga])
+			causes = append(causes, r.SelectedStep)
 		}
 	}
 	if err := p.setUndos(ctx, steps, planned); err != nil {
 		return err
 	}
 	for i, step := range steps {
-		p.addStep(keys[i], step)
+		p.addStep(p.aggregates[causes[i].Saga], step)
+		p.effects[causes[i]] = append(p.effects[causes[i]], step)
 	}
 	return nil
 }

@@ -1,8 +1,6 @@
 package sheet
 
 import (
-	"bytes"
-	"encoding/csv"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -13,15 +11,14 @@ import (
 
 	"github.com/ebbline/ebb/internal/ops/explain"
 	"github.com/ebbline/ebb/internal/parse/jsondoc"
-	"github.com/ebbline/ebb/internal/parse/userfile"
+	"github.com/ebbline/ebb/internal/parse/spreadsheet"
 	"github.com/ebbline/ebb/internal/wording"
 )
 
-// ErrInvalid is returned for a sheet that cannot be used.
-var ErrInvalid = errors.New("cannot use the answer sheet")
-
 // Answer is a row that an operator has returned.
 type Answer struct {
+	// Line is the row's number in a workbook, or the line on which it starts in a CSV file.
+	Line int
 	// Question is the ID of a [Question].
 	Question string
 	// AggregateID is the cell as it was returned. It is empty if the operator has removed the column.
@@ -32,127 +29,133 @@ type Answer struct {
 	Response string
 }
 
-// Names reports whether the row may still be about the aggregate with the given ID. A spreadsheet may have dropped the
-// apostrophe before a formula. If it has dropped leading zeros, the operator may have looked up another aggregate.
+// Names reports whether the row may still be about the aggregate with the given ID. Only a CSV file has an apostrophe before
+// a formula, and a spreadsheet may have dropped it. If it has dropped leading zeros, the operator may have looked up another aggregate.
 func (a Answer) Names(aggregateID string) bool {
-	const dropped = "' "
-	returned := strings.Trim(strings.TrimLeft(a.AggregateID, dropped), " ")
-	written := strings.Trim(strings.TrimLeft(wording.CSVText(aggregateID), dropped), " ")
-	return a.AggregateID == "" || returned == written
+	trim := func(cell string) string { return strings.TrimSpace(strings.TrimLeft(cell, "' ")) }
+	returned := trim(a.AggregateID)
+	return a.AggregateID == "" || returned == trim(aggregateID) || returned == trim(spreadsheet.CSVText(aggregateID))
 }
 
-// Read reads a sheet that an operator has filled in, with commas, semicolons or tabs between its cells. The rows and columns
-// may be in any order, and only the columns question and answer are required. All errors wrap ErrInvalid.
+// Read reads a sheet that an operator has filled in. It is a workbook, or text with commas, semicolons or tabs between its cells.
+// The rows and columns may be in any order, and only the columns question and answer are required.
+//
+// All errors wrap ErrInvalid. If some lines have mistakes, Read returns a [*MistakesError] together with the other rows,
+// so that the caller can check those too.
 func Read(r io.Reader) ([]Answer, error) {
-	answers, err := readAnswers(r)
+	rows, err := readRows(r)
 	if err != nil {
 		return nil, fmt.Errorf("%w: %w", ErrInvalid, err)
+	}
+	if len(rows) == 0 {
+		return nil, fmt.Errorf("%w: it is empty", ErrInvalid)
+	}
+	header, reasons := parseHeader(rows[0])
+	if len(reasons) > 0 {
+		return nil, &MistakesError{rows[0].mistakes(reasons)}
+	}
+	if len(rows) == 1 {
+		return nil, fmt.Errorf("%w: it has no rows", ErrInvalid)
+	}
+
+	var answers []Answer
+	var mistakes []Mistake
+	for _, row := range rows[1:] {
+		answer, reasons := parseRow(header, row)
+		if len(reasons) > 0 {
+			mistakes = append(mistakes, row.mistakes(reasons)...)
+			continue
+		}
+		answers = append(answers, answer)
+	}
+	if len(mistakes) > 0 {
+		return answers, &MistakesError{mistakes}
 	}
 	return answers, nil
 }
 
-func readAnswers(r io.Reader) ([]Answer, error) {
-	rows, err := newRowReader(r)
-	if err != nil {
-		return nil, err
+// parseHeader returns the names of the columns in lowercase, and what is wrong with them. It refuses an unknown column, because
+// what it says would be ignored. A spreadsheet may add columns without a name.
+func parseHeader(r row) (header, reasons []string) {
+	if r.malformed != nil {
+		return nil, []string{r.malformed.Error()}
 	}
-	header, err := readHeader(rows)
-	if err != nil {
-		return nil, err
-	}
-
-	var answers []Answer
-	for {
-		cells, err := rows.next()
-		if errors.Is(err, io.EOF) && len(answers) == 0 {
-			return nil, errors.New("it has no rows")
-		}
-		if errors.Is(err, io.EOF) {
-			return answers, nil
-		}
-		if err != nil {
-			return nil, err
-		}
-		if len(answers) == MaxRows {
-			return nil, fmt.Errorf("it has more than %s rows", wording.Number(MaxRows))
-		}
-		answer, err := parseRow(header, cells)
-		if err != nil {
-			return nil, fmt.Errorf("line %d: %w", rows.line(), err)
-		}
-		answers = append(answers, answer)
-	}
-}
-
-// readHeader returns the names of the columns, in lowercase. It refuses an unknown column, because what it says would be
-// ignored. A spreadsheet may add columns without a name.
-func readHeader(rows *rowReader) ([]string, error) {
-	cells, err := rows.next()
-	if errors.Is(err, io.EOF) {
-		return nil, errors.New("it is empty")
-	}
-	if err != nil {
-		return nil, err
-	}
-	var header []string
-	for _, cell := range cells {
+	var unknown []string
+	for _, cell := range r.cells {
 		name := strings.ToLower(cell)
 		switch {
 		case name == "", name == whyBlankColumn:
 		case !slices.Contains(columns, name):
-			return nil, fmt.Errorf("line %d has the unknown column %.40q; the first row must name the columns, which are %s",
-				rows.line(), cell, strings.Join(columns, ", "))
+			unknown = append(unknown, fmt.Sprintf("%.40q", cell))
 		case slices.Contains(header, name):
-			return nil, fmt.Errorf("it has two columns named %s", name)
+			reasons = append(reasons, "it has two columns named "+name)
 		}
 		header = append(header, name)
 	}
+	if len(unknown) > 0 {
+		reasons = append(reasons, fmt.Sprintf("it has the unknown %s %.400s; the first row must name the columns, which are %s",
+			wording.Agree(len(unknown), "column", "columns"), wording.List(unknown), strings.Join(columns, ", ")))
+	}
 	for _, name := range []string{questionColumn, answerColumn} {
 		if !slices.Contains(header, name) {
-			return nil, fmt.Errorf("it lacks the column %s", name)
+			reasons = append(reasons, "it lacks the column "+name)
 		}
 	}
-	return header, nil
+	return header, slices.Compact(reasons)
 }
 
 // scientific matches what remains of a long ID that a spreadsheet has taken for a number, such as 9.0072E+15.
 var scientific = regexp.MustCompile(`^\d+([.,]\d+)?[eE]\+\d+$`)
 
-const roundedAdvice = "a spreadsheet has rounded it; start again with a new sheet, and import all IDs as text"
+const roundedAdvice = "a spreadsheet has rounded it; start again with a new .xlsx sheet, and keep all IDs as text"
 
-func parseRow(header, cells []string) (Answer, error) {
-	row := map[string]string{}
-	for i, name := range header {
-		if name == "" && cells[i] != "" {
-			return Answer{}, fmt.Errorf("column %d has a value but no name", i+1)
+// parseRow returns a row's answer, and everything that is wrong with it.
+func parseRow(header []string, r row) (answer Answer, reasons []string) {
+	if r.malformed != nil {
+		return Answer{}, []string{r.malformed.Error()}
+	}
+	cells := map[string]string{}
+	for i, cell := range r.cells {
+		if i < len(header) && header[i] != "" {
+			cells[header[i]] = cell
+		} else if cell != "" && len(reasons) == 0 {
+			reasons = append(reasons, fmt.Sprintf("column %d has a value but no name", i+1))
 		}
-		row[name] = cells[i]
 	}
 	for _, name := range []string{aggregateIDColumn, eventIDColumn} {
-		if scientific.MatchString(row[name]) {
-			return Answer{}, fmt.Errorf("%s is %s, so %s", name, row[name], roundedAdvice)
+		if scientific.MatchString(cells[name]) {
+			reasons = append(reasons, fmt.Sprintf("%s is %.40s, so %s", name, cells[name], roundedAdvice))
 		}
 	}
 
-	answer := Answer{
-		Question:    row[questionColumn],
-		AggregateID: row[aggregateIDColumn],
-		Action:      explain.Action(strings.ToLower(row[answerColumn])),
-		Response:    row[responseColumn],
+	answer = Answer{
+		Line:        r.line,
+		Question:    cells[questionColumn],
+		AggregateID: cells[aggregateIDColumn],
+		Action:      explain.Action(strings.ToLower(cells[answerColumn])),
+		Response:    cells[responseColumn],
 	}
-	switch {
-	case answer.Action != "" && answer.AggregateID == "" && slices.Contains(header, aggregateIDColumn):
-		return Answer{}, errors.New("the aggregate_id is missing")
-	case answer.Question == "":
-		return Answer{}, errors.New("the question is missing")
-	case !slices.Contains([]explain.Action{"", explain.Happened, explain.NotHappened, explain.Rejected}, answer.Action):
-		return Answer{}, fmt.Errorf("the answer is %.40q, but must be happened, not-happened, rejected or blank", row[answerColumn])
-	case answer.Response == "":
-		return answer, nil
-	case answer.Action != explain.Happened:
-		return Answer{}, errors.New("there is a response, but the answer is not happened")
+	if answer.Question == "" {
+		reasons = append(reasons, "the question is missing")
 	}
-	return answer, checkResponse(answer.Response)
+	if answer.Action != "" && answer.AggregateID == "" && slices.Contains(header, aggregateIDColumn) {
+		reasons = append(reasons, "the aggregate_id is missing")
+	}
+	switch answer.Action {
+	case explain.Happened:
+	case explain.NotHappened, explain.Rejected, "":
+		if answer.Response != "" {
+			reasons = append(reasons, "there is a response, but the answer is not happened")
+		}
+	default:
+		reasons = append(reasons, fmt.Sprintf("the answer is %.40q, but must be happened, not-happened, rejected or blank", cells[answerColumn]))
+	}
+	if answer.Response != "" {
+		if err := checkResponse(answer.Response); err != nil {
+			reasons = append(reasons, err.Error())
+		}
+	}
+	return answer, reasons
 }
 
 // checkResponse returns an error unless a response is a JSON object or array without a rounded ID.
@@ -178,59 +181,4 @@ func checkResponse(response string) error {
 			return fmt.Errorf("the response has the value %v, so %s", token, roundedAdvice)
 		}
 	}
-}
-
-// rowReader reads the rows of a CSV file within the limits of a sheet.
-type rowReader struct {
-	csv *csv.Reader
-	// allowance is how much more the current row may read.
-	allowance *io.LimitedReader
-}
-
-func newRowReader(r io.Reader) (*rowReader, error) {
-	text, err := userfile.ReadAll(r, MaxBytes)
-	if userfile.IsTooLarge(err) {
-		return nil, fmt.Errorf("it exceeds %d MiB; keep only the needed fields of each response", MaxBytes>>20)
-	}
-	if invalid, ok := errors.AsType[*userfile.EncodingError](err); ok {
-		return nil, fmt.Errorf("line %d is not UTF-8 text; save the sheet as CSV in UTF-8", invalid.Line)
-	}
-	if err != nil {
-		return nil, err
-	}
-	header, _, _ := bytes.Cut(bytes.TrimSpace(text), []byte("\n"))
-	count := func(delimiter rune) int { return bytes.Count(header, []byte{byte(delimiter)}) }
-	delimiter := slices.MaxFunc([]rune{',', ';', '\t'}, func(x, y rune) int { return count(x) - count(y) })
-
-	rows := &rowReader{allowance: &io.LimitedReader{R: bytes.NewReader(text)}}
-	rows.csv = csv.NewReader(rows.allowance)
-	rows.csv.Comma = delimiter
-	rows.csv.LazyQuotes = delimiter == '\t' // cells that are copied from a spreadsheet keep their bare quotes
-	return rows, nil
-}
-
-// next returns the cells of the next row that is not blank, without surrounding space. It returns io.EOF after the last.
-func (r *rowReader) next() ([]string, error) {
-	for {
-		r.allowance.N = maxRowBytes
-		cells, err := r.csv.Read()
-		if r.allowance.N == 0 {
-			return nil, fmt.Errorf("a row exceeds %d KiB; keep only the needed fields of each response", maxRowBytes>>10)
-		}
-		if err != nil {
-			return nil, err
-		}
-		for i, cell := range cells {
-			cells[i] = strings.TrimSpace(cell)
-		}
-		if strings.Join(cells, "") != "" {
-			return cells, nil
-		}
-	}
-}
-
-// line returns the line on which the latest row starts.
-func (r *rowReader) line() int {
-	line, _ := r.csv.FieldPos(0)
-	return line
 }

@@ -1,4 +1,4 @@
-// Package sheet writes and reads answer sheets. An answer sheet is a CSV file with one row for each call in doubt at one
+// Package sheet writes and reads answer sheets. An answer sheet is a table with one row for each call in doubt at one
 // destination, in one direction. Ebb writes the questions, and an operator fills in the answers.
 //
 // Ebb reads no vendor's report, because only the operator can tell what it covers and what its columns mean. Package bulk
@@ -6,13 +6,14 @@
 package sheet
 
 import (
-	"encoding/csv"
+	"crypto/sha256"
+	"fmt"
 	"io"
 	"strconv"
 	"strings"
 	"time"
 
-	"github.com/ebbline/ebb/internal/wording"
+	"github.com/ebbline/ebb/internal/parse/spreadsheet"
 )
 
 // Limits of a sheet.
@@ -64,15 +65,38 @@ type Question struct {
 	Needs []string `json:"needs"`
 }
 
-// Write writes a sheet whose answers are blank. No cell is a formula to a spreadsheet.
-func Write(w io.Writer, questions []Question) error {
-	rows := [][]string{columns}
+// worksheet is the name of the sheet in a workbook. An operator may add other worksheets, such as one for a vendor's report.
+const worksheet = "Answers"
+
+// Write writes a sheet whose answers are blank.
+func Write(w io.Writer, questions []Question, format spreadsheet.Format) error {
+	table := spreadsheet.Table{Name: worksheet, Columns: columns, Numeric: []string{"amount", "other_calls"}}
 	for _, q := range questions {
-		rows = append(rows, []string{
-			q.ID, wording.CSVText(q.AggregateID), wording.CSVText(q.EventID), q.Key, q.Amount, wording.CSVText(q.Currency),
+		table.Rows = append(table.Rows, []string{
+			q.ID, q.AggregateID, q.EventID, q.Key, q.Amount, q.Currency,
 			q.SentFrom.UTC().Format(time.RFC3339), q.SentUntil.UTC().Format(time.RFC3339),
-			strconv.Itoa(q.OtherCalls), wording.CSVText(strings.Join(q.Needs, ", ")), "", "",
+			strconv.Itoa(q.OtherCalls), strings.Join(q.Needs, ", "), "", "",
 		})
 	}
-	return csv.NewWriter(w).WriteAll(rows)
+	return table.Write(w, format)
+}
+
+// checkDigits is the length of the checksum at the end of a question's ID.
+const checkDigits = 4
+
+// QuestionID returns the ID of the question about the given facts. Its first letter keeps a spreadsheet from taking it for a number.
+func QuestionID(facts ...any) string {
+	sum := sha256.Sum256(fmt.Appendln(nil, facts...))
+	return withChecksum(fmt.Sprintf("q%x", sum[:8]))
+}
+
+// IsQuestionID reports whether [QuestionID] can have returned id. Ebb does not store its questions, so only the checksum
+// tells a mistyped one from one that is no longer open.
+func IsQuestionID(id string) bool {
+	return len(id) > checkDigits && id == withChecksum(id[:len(id)-checkDigits])
+}
+
+func withChecksum(text string) string {
+	sum := sha256.Sum256([]byte(text))
+	return fmt.Sprintf("%s%x", text, sum[:checkDigits/2])
 }

@@ -1,9 +1,12 @@
 package sheet
 
 import (
+	"bytes"
 	"encoding/csv"
+	"errors"
 	"io"
 	"math"
+	"os"
 	"runtime"
 	"strings"
 	"testing"
@@ -12,13 +15,15 @@ import (
 	"golang.org/x/text/encoding/unicode"
 
 	"github.com/ebbline/ebb/internal/ops/explain"
+	"github.com/ebbline/ebb/internal/parse/spreadsheet"
 )
 
 func TestWrite_HasNoFormulas(t *testing.T) {
 	t.Parallel()
 	for _, id := range []string{"=1+1", "+1", "-1", "@SUM(A1)", " =1", "a;=1", "a\t=1", "a\n=1"} {
 		var text strings.Builder
-		require.NoError(t, Write(&text, []Question{{ID: "q1", AggregateID: id, EventID: id, Currency: id, Needs: []string{id}}}))
+		questions := []Question{{ID: "q1", AggregateID: id, EventID: id, Currency: id, Needs: []string{id}}}
+		require.NoError(t, Write(&text, questions, spreadsheet.CSV))
 		rows, err := csv.NewReader(strings.NewReader(text.String())).ReadAll()
 		require.NoError(t, err)
 		for _, cell := range rows[1] {
@@ -50,6 +55,9 @@ func TestRead_AcceptsWhatSpreadsheetsSave(t *testing.T) {
 	} {
 		answers, err := Read(strings.NewReader(text))
 		require.NoError(t, err, name)
+		for i := range answers {
+			answers[i].Line = 0
+		}
 		require.Equal(t, want, answers, name)
 	}
 }
@@ -58,7 +66,7 @@ func TestRead_RefusesWhatItWouldHaveToGuess(t *testing.T) {
 	t.Parallel()
 	for text, want := range map[string]string{
 		"":                          "it is empty",
-		"Charge ID,Order\nch_1,1\n": `unknown column "Charge ID"`,
+		"Charge ID,Order\nch_1,1\n": `unknown columns "Charge ID" and "Order"`,
 		"question,answer,note\n":    `unknown column "note"`,
 		"question,answer,answer\n":  "two columns named answer",
 		"question,answer,Answer\n":  "two columns named answer",
@@ -70,7 +78,7 @@ func TestRead_RefusesWhatItWouldHaveToGuess(t *testing.T) {
 		"question,answer\nq1,not-happ":                          `the answer is "not-happ"`,
 		"question,aggregate_id,answer\nq1,,rejected\n":          "the aggregate_id is missing",
 		"question,answer\n,happened\n":                          "the question is missing",
-		"question,answer,response\nq1,not-happened":             "wrong number of fields",
+		"question,answer,response\nq1,not-happened":             "it has 2 cells, but the first row has 3",
 		"question,answer,response\nq1,rejected,{}\n":            "the answer is not happened",
 		"question,answer,response\nq1,,{}\n":                    "the answer is not happened",
 		"question,answer,response\nq1,happened,81\n":            "must be JSON",
@@ -88,6 +96,84 @@ func TestRead_RefusesWhatItWouldHaveToGuess(t *testing.T) {
 		_, err := Read(strings.NewReader(text))
 		require.ErrorIs(t, err, ErrInvalid, want)
 		require.ErrorContains(t, err, want)
+	}
+}
+
+func TestRead_NamesEveryMistake(t *testing.T) {
+	t.Parallel()
+	answers, err := Read(strings.NewReader(`question,answer,response
+q1,hapened,"{
+}"
+q2,happened,{"id":1}
+q3,rejected,
+
+,yes,
+q5,happened
+q6,happened,ch_1
+`))
+	require.Equal(t, []Answer{{Line: 5, Question: "q3", Action: explain.Rejected}}, answers)
+	refusal, ok := errors.AsType[*MistakesError](err)
+	require.True(t, ok, err)
+	var lines []int
+	for _, mistake := range refusal.Mistakes {
+		lines = append(lines, mistake.Line)
+	}
+	require.Equal(t, []int{2, 4, 7, 7, 8, 9}, lines)
+	require.Len(t, strings.Split(err.Error(), "\n"), 1+len(lines))
+}
+
+func TestRead_AcceptsItsOwnWorkbook(t *testing.T) {
+	t.Parallel()
+	ids := []string{"00123", "1E5", "12345678901234567890", "=1+1", "a;=1", "1/2", "TRUE", "Zoë 李"}
+	var questions []Question
+	for _, id := range ids {
+		questions = append(questions, Question{ID: QuestionID(id), AggregateID: id, EventID: id, Amount: "12.50", Currency: "EUR"})
+	}
+	var file bytes.Buffer
+	require.NoError(t, Write(&file, questions, spreadsheet.XLSX))
+	answers, err := Read(&file)
+	require.NoError(t, err)
+	require.Len(t, answers, len(ids))
+	for i, id := range ids {
+		require.Equal(t, Answer{Line: i + 2, Question: QuestionID(id), AggregateID: id}, answers[i])
+		require.True(t, answers[i].Names(id), id)
+	}
+}
+
+// The file is a sheet from Write with answers, as LibreOffice Calc has saved it. A worksheet with a report precedes the answers.
+// The response of line 3 is a formula that reads the report, and line 4 is empty.
+func TestRead_AcceptsWorkbookFromLibreOffice(t *testing.T) {
+	t.Parallel()
+	file, err := os.ReadFile("testdata/libreoffice.xlsx")
+	require.NoError(t, err)
+	answers, err := Read(bytes.NewReader(file))
+	require.NoError(t, err)
+	want := []Answer{
+		{Line: 2, AggregateID: "00123", Action: explain.Happened, Response: `{"id": "007"}`},
+		{Line: 3, AggregateID: "1E5", Action: explain.Happened, Response: `{"id": "ch_81"}`},
+		{Line: 5, AggregateID: "12345678901234567890", Action: explain.Rejected},
+		{Line: 6, AggregateID: "=1+1", Action: explain.NotHappened},
+		{Line: 7, AggregateID: "1/2"},
+		{Line: 8, AggregateID: "TRUE"},
+		{Line: 9, AggregateID: "Zoë 李"},
+	}
+	for i := range want {
+		want[i].Question = QuestionID(want[i].AggregateID)
+	}
+	require.Equal(t, want, answers)
+}
+
+func TestIsQuestionID_NoticesTypos(t *testing.T) {
+	t.Parallel()
+	id := QuestionID("order", 1)
+	require.True(t, IsQuestionID(id))
+	for i := range len(id) {
+		require.False(t, IsQuestionID(id[:i]))
+		require.False(t, IsQuestionID(id[:i]+id[i+1:]))
+		for _, digit := range "0123456789abcdef" {
+			typed := id[:i] + string(digit) + id[i+1:]
+			require.Equal(t, typed == id, IsQuestionID(typed), typed)
+		}
 	}
 }
 
