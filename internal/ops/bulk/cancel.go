@@ -18,7 +18,7 @@ import (
 const (
 	releaseCancelsSQL = `UPDATE ebb.operation_items SET state = 'RELEASED', batch = $2
 WHERE operation = $1 AND number IN (SELECT number FROM ebb.operation_items WHERE operation = $1
-	AND state = 'PENDING' ORDER BY number LIMIT $3)`
+	AND state = 'PENDING' AND lane = $4 ORDER BY number LIMIT $3)`
 
 	unsentSQL = `SELECT number, saga_id, aggregate_type, aggregate_id, fingerprint, epoch FROM ebb.operation_items
 WHERE operation = $1 AND state = 'RELEASED' AND response = '' ORDER BY number`
@@ -32,7 +32,7 @@ WHERE operation = $1 AND number = $2 AND state = 'RELEASED' AND response = ''`
 // been canceled. sendCancels sends the cancels.
 func (r *Runner) releaseCancels(ctx context.Context, o operation) error {
 	return pgx.BeginFunc(ctx, r.cfg.Pool, func(tx pgx.Tx) error {
-		done, err := tx.Exec(ctx, releaseCancelsSQL, o.id, o.batch, o.releaseLimit())
+		done, err := tx.Exec(ctx, releaseCancelsSQL, o.id, o.batch, o.releaseLimit(), o.lane)
 		if err != nil {
 			return err
 		}

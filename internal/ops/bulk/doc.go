@@ -22,17 +22,22 @@
 // An operation never calls a destination itself. Consumers and the compensator make the calls,
 // within their limits.
 //
-// The first batch releases up to three items, one at a time, until one succeeds. Batches of 2, 4, 8
-// and so on follow, each waiting for the first responses to the previous batch. See pace. An
+// The items that wait for the same destinations form a lane, and so do those that wait for none.
+// Each lane is paced on its own, so a destination that is down holds up no other lane, and one that
+// works does not vouch for another.
+//
+// A lane's first batch releases up to three items, one at a time, until one succeeds. Batches of 2,
+// 4, 8 and so on follow, each waiting for the first responses to the previous batch. See pace. An
 // item that is blocked by a callback, an operator or another step has no call to make, so it counts
-// as neither a success nor a failure. One whose destination is paused does hold up the rest, which
+// as neither a success nor a failure. One whose destination is paused does hold up its lane, which
 // would otherwise all be sent untested when it resumes.
 //
 // # Invariants
 //
 //   - Only previewed items are affected. Every filter is applied or rejected.
-//   - An operation stops if its first three items fail, or if a later batch fails without any
-//     success. Another retry starts with the steps that it did not reach.
+//   - A lane fails if its first three items fail, or if a later batch fails without any success.
+//     It then releases nothing, and the operation stops once no other lane has items to release.
+//     Another retry starts with the steps that it did not reach.
 //   - A rejected step is parked again, so it never causes its aggregate to be compensated.
 //   - Every item is in exactly one state and finishes once, so the counts always add up.
 //   - A step that has had another attempt since it was selected is skipped, and so is an item whose

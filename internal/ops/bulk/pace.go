@@ -17,7 +17,7 @@ type batchResults struct {
 	pending int
 }
 
-// pace decides how to proceed after the latest batch (0 if none) has been fully released. It
+// pace decides how to proceed after a lane's latest batch (0 if none) has been fully released. It
 // returns the batch to run and the number of items to release, or stop if the batch failed. Zero
 // items means that the caller must wait for responses.
 func pace(batch int, a batchResults) (nextBatch, items int, stop bool) {

@@ -277,11 +277,12 @@ func (p *planner) setItems(ctx context.Context, steps []sagastore.SelectedStep) 
 	aggregates := map[sagastore.Key]bool{}
 	p.plan.Items = len(steps)
 	p.plan.items = make([]planItem, len(steps))
+	lanes := p.lanes(steps)
 	for i, t := range steps {
 		key := p.aggregates[t.Saga]
 		p.plan.items[i] = planItem{
 			Number: i + 1, Saga: uuid.UUID(t.Saga), Destination: t.Dest, Direction: t.Dir.String(), Epoch: t.Epoch,
-			AggregateType: key.Type, AggregateID: key.ID, Fingerprint: p.fingerprints[t], Answer: p.encryptAnswer(t),
+			AggregateType: key.Type, AggregateID: key.ID, Fingerprint: p.fingerprints[t], Answer: p.encryptAnswer(t), Lane: lanes[i],
 		}
 		if v := p.latest[t.Dest]; v != nil {
 			p.plan.items[i].Version = v.Version
@@ -373,6 +374,7 @@ type planner struct {
 	calls        []doubtfulCall                    // that sheet asks about
 	answers      map[sagastore.SelectedStep]answer // from sheet
 	fingerprints map[sagastore.SelectedStep]string
+	awaited      map[sagastore.SelectedStep][]string      // destinations
 	effects      map[sagastore.SelectedStep][]PlannedStep // on the step itself, and then on others
 	// repeatedCreates counts the planned calls whose event is an extra create.
 	repeatedCreates int
@@ -383,8 +385,8 @@ func newPlanner(cfg inspect.StatusConfig, s Selection) *planner {
 		cfg: cfg, action: s.Action,
 		counts: map[PlannedSteps]int{}, included: map[sagastore.Key]int{}, skipped: map[sagastore.SelectedStep]bool{},
 		resolution: s.Resolution, sheet: s.Sheet, fingerprints: map[sagastore.SelectedStep]string{},
-		effects: map[sagastore.SelectedStep][]PlannedStep{},
-		plan:    Plan{Header: Header{Action: s.Action, target: s.Target()}, LeftOut: s.leftOutEffect()},
+		awaited: map[sagastore.SelectedStep][]string{}, effects: map[sagastore.SelectedStep][]PlannedStep{},
+		plan: Plan{Header: Header{Action: s.Action, target: s.Target()}, LeftOut: s.leftOutEffect()},
 	}
 }
 

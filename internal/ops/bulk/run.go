@@ -87,6 +87,7 @@ type operation struct {
 	target     string
 	state      State
 	revision   int64
+	lane       string // of the latest batch
 	batch      int
 	unreleased int
 	rate       int
@@ -96,8 +97,11 @@ type operation struct {
 }
 
 // The rate delays a release by at most a second. A later release_at means that the clock was set
-// back.
-const openSQL = `SELECT id, action, target, state, revision, batch, unreleased, rate, who, reason,
+// back. A batch ends early if its lane has no more items.
+const openSQL = `SELECT id, action, target, state, revision, lane, batch,
+	CASE WHEN EXISTS (SELECT FROM ebb.operation_items WHERE operation = o.id AND state = 'PENDING' AND lane = o.lane)
+		THEN unreleased ELSE 0 END,
+	rate, who, reason,
 	release_at <= statement_timestamp() OR release_at > (SELECT clock_timestamp()) + interval '2 seconds',
 	EXISTS (SELECT FROM ebb.operation_items WHERE operation = o.id AND state = 'PENDING')
 FROM ebb.operations o WHERE finished_at IS NULL AND action = ANY ($1) ORDER BY id`
@@ -106,8 +110,8 @@ FROM ebb.operations o WHERE finished_at IS NULL AND action = ANY ($1) ORDER BY i
 func (r *Runner) RunOnce(ctx context.Context) (progressed bool, err error) {
 	rows, _ := r.cfg.Pool.Query(ctx, openSQL, slices.Collect(maps.Keys(r.actions))) // CollectRows returns the error
 	open, err := pgx.CollectRows(rows, func(row pgx.CollectableRow) (o operation, err error) {
-		return o, row.Scan(&o.id, &o.action, &o.target, &o.state, &o.revision, &o.batch, &o.unreleased, &o.rate, &o.by.Who, &o.by.Reason,
-			&o.due, &o.pending)
+		return o, row.Scan(&o.id, &o.action, &o.target, &o.state, &o.revision, &o.lane, &o.batch, &o.unreleased, &o.rate,
+			&o.by.Who, &o.by.Reason, &o.due, &o.pending)
 	})
 	if err != nil {
 		return false, err
@@ -155,21 +159,18 @@ func (r *Runner) advance(ctx context.Context, o operation) (progressed bool, err
 		return false, nil
 	}
 	if o.unreleased == 0 {
-		var a batchResults
-		var example string
-		err := r.cfg.Pool.QueryRow(ctx, batchResultsSQL, o.id, o.batch).Scan(&a.succeeded, &a.scheduled, &a.failed, &a.pending, &example)
-		if err != nil {
-			return false, err
-		}
-		batch, items, stop := pace(o.batch, a)
+		next, err := r.chooseBatch(ctx, o.id)
 		switch {
-		case stop:
-			return true, r.stop(ctx, o, fmt.Sprintf("the last %d attempts failed (example: %s); %s", a.failed, example, stopAdvice))
-		case items == 0:
+		case err != nil:
+			return false, err
+		case next.failure != "":
+			return true, r.stop(ctx, o, next.failure+"; "+stopAdvice)
+		case next.items == 0:
 			return false, nil
 		}
-		o.batch = batch
-		o.unreleased = items
+		o.lane = next.lane
+		o.batch = next.number
+		o.unreleased = next.items
 	}
 	return true, act.release(ctx, o)
 }
@@ -215,12 +216,12 @@ FROM (
 			OR i.response ~ '^(SUCCEEDED|PENDING)' AS succeeded, i.reason = '` + scheduledReason + `' AS scheduled,
 			concat_ws(': ', nullif(i.destination, ''), nullif(i.response, ''), coalesce(nullif(t.reason, ''), nullif(i.reason, ''))) AS text
 		FROM ebb.operation_items i LEFT JOIN ebb.steps t ON t.saga_id = i.saga_id AND t.destination = i.destination AND t.direction = i.direction
-		WHERE i.operation = $1 AND i.batch = $2 AND i.batch > 0
+		WHERE i.operation = $1 AND i.batch = $2 AND i.batch > 0 AND i.lane = $3
 	) AS b WHERE succeeded OR responded OR NOT blocked
 ) AS b`
 
 	// $2 is the revision on which the release decision was based.
-	releasedSQL = `UPDATE ebb.operations SET revision = revision + 1, batch = $3, unreleased = $4,
+	releasedSQL = `UPDATE ebb.operations SET revision = revision + 1, batch = $3, unreleased = $4, lane = $6,
 	release_at = clock_timestamp() + CASE WHEN rate > 0 THEN make_interval(secs => $5::float8 / rate) ELSE interval '0' END
 WHERE id = $1 AND revision = $2`
 )
@@ -228,7 +229,7 @@ WHERE id = $1 AND revision = $2`
 // recordRelease records that the operation has released items. It returns errConflict if the
 // operation was modified concurrently.
 func (o operation) recordRelease(ctx context.Context, tx pgx.Tx, items int) error {
-	done, err := tx.Exec(ctx, releasedSQL, o.id, o.revision, o.batch, o.unreleased-items, items)
+	done, err := tx.Exec(ctx, releasedSQL, o.id, o.revision, o.batch, o.unreleased-items, items, o.lane)
 	if err == nil && done.RowsAffected() == 0 {
 		return errConflict
 	}
@@ -243,7 +244,7 @@ func (o operation) releaseLimit() int {
 	return min(o.unreleased, chunkSize)
 }
 
-// stop aborts an operation whose last batch failed.
+// stop aborts an operation whose lanes have failed.
 func (r *Runner) stop(ctx context.Context, o operation, reason string) error {
 	err := pgx.BeginFunc(ctx, r.cfg.Pool, func(tx pgx.Tx) error {
 		var same bool

@@ -46,6 +46,8 @@ type planItem struct {
 	Epoch       int64     `json:"epoch"`
 	// Fingerprint is that of the item's previewed saga.Impact.
 	Fingerprint string `json:"fingerprint"`
+	// Lane groups the items that are paced together.
+	Lane string `json:"lane,omitempty"`
 	// Answer is the stored form of the item's own resolve.Request, if the plan is for an answer sheet.
 	Answer []byte `json:"answer,omitempty"`
 	// Version is the destination's latest version at preview time. It is stored only in the plan.
@@ -158,10 +160,11 @@ const startSQL = `WITH started AS (
 	INSERT INTO ebb.operations (plan, action, selection, rate, who, reason, target) VALUES ($1::text::uuid, $2, $3, $4, $5, $6, $8)
 	ON CONFLICT (plan) DO NOTHING RETURNING id
 ) INSERT INTO ebb.operation_items
-	(operation, number, saga_id, destination, direction, epoch, aggregate_type, aggregate_id, fingerprint, answer)
-SELECT started.id, number, saga_id, destination, direction, epoch, aggregate_type, aggregate_id, fingerprint, decode(answer, 'base64')
+	(operation, number, saga_id, destination, direction, epoch, aggregate_type, aggregate_id, fingerprint, answer, lane)
+SELECT started.id, number, saga_id, destination, direction, epoch, aggregate_type, aggregate_id, fingerprint, decode(answer, 'base64'),
+	coalesce(lane, '')
 FROM started, json_to_recordset($7::text::json) AS i (number int, saga_id uuid, destination text, direction text, epoch bigint,
-	aggregate_type text, aggregate_id text, fingerprint text, answer text)`
+	aggregate_type text, aggregate_id text, fingerprint text, answer text, lane text)`
 
 // checkVersions returns ErrStale if the plan has not been started and one of its destinations has
 // changed since the preview.

@@ -46,6 +46,7 @@ func (p *planner) add(ctx context.Context, results []sagastore.Released) error {
 	planned := map[inspect.Call]*sagastore.CorrectedUndo{}
 	for _, r := range results {
 		p.fingerprints[r.SelectedStep] = r.Impact.Fingerprint
+		p.awaited[r.SelectedStep] = p.action.awaitedDestinations(r)
 		if slices.ContainsFunc(r.Impact.Work, isDecision) {
 			p.plan.AsksForDecision = true
 		}

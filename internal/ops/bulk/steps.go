@@ -124,7 +124,7 @@ func (r *Runner) recordStepOutcomes(ctx context.Context, o operation) error {
 
 func (r *Runner) transitionSteps(ctx context.Context, o operation, transition transition) error {
 	rows, _ := r.cfg.Pool.Query(ctx, `SELECT number, saga_id, destination, direction, epoch FROM ebb.operation_items
-WHERE operation = $1 AND state = 'PENDING' ORDER BY number LIMIT $2`, o.id, chunkSize) // collectSteps returns the error
+WHERE operation = $1 AND state = 'PENDING' AND lane = $3 ORDER BY number LIMIT $2`, o.id, chunkSize, o.lane) // collectSteps returns the error
 	steps, numbers, err := collectSteps(rows)
 	if err != nil {
 		return err
@@ -180,7 +180,7 @@ func (o operation) recordResults(ctx context.Context, tx pgx.Tx, numbers []int32
 	states := make([]string, len(results))
 	reasons := make([]string, len(results))
 	for i, result := range results {
-		states[i], reasons[i] = o.stateAfter(result)
+		states[i], reasons[i] = o.action.stateAfter(result)
 		if result.Err == nil {
 			released++
 		}
@@ -194,7 +194,7 @@ func (o operation) recordResults(ctx context.Context, tx pgx.Tx, numbers []int32
 
 // stateAfter returns an item's state and reason after its transition. It is RELEASED only if there
 // is something to observe.
-func (o operation) stateAfter(result sagastore.Released) (state, reason string) {
+func (a Action) stateAfter(result sagastore.Released) (state, reason string) {
 	final := []saga.Outcome{saga.OutcomeSucceeded, saga.OutcomeRejected, saga.OutcomePending}
 	resent := slices.ContainsFunc(result.Impact.Work, func(w saga.Work) bool {
 		return w.Saga == result.Saga && w.Dest == result.Dest && w.Dir == result.Dir && w.Manual == ""
@@ -202,7 +202,7 @@ func (o operation) stateAfter(result sagastore.Released) (state, reason string) 
 	switch {
 	case result.Err != nil:
 		return "SKIPPED", result.Err.Error()
-	case o.action == Resolve && !resent:
+	case a == Resolve && !resent:
 		return "SUCCEEDED", ""
 	case slices.Contains(final, result.Reclassified) && result.State != saga.Parked: // one that is parked again is observed as failed
 		return "SUCCEEDED", reclassifiedReason(result.Reclassified)

@@ -67,7 +67,7 @@ BEGIN
 
 		-- Operators' actions. The console starts a bulk operation, and the compensator runs it.
 		(engine,   'SELECT, INSERT (who, action, target, reason, before, after) ON ebb.operator_actions'),
-		(engine,   'SELECT, UPDATE (state, note, gave_up, revision, batch, unreleased, release_at, finished_at) ON ebb.operations'),
+		(engine,   'SELECT, UPDATE (state, note, gave_up, revision, lane, batch, unreleased, release_at, finished_at) ON ebb.operations'),
 		(engine,   'SELECT, UPDATE ON ebb.operation_items'),
 		(console,  'INSERT (plan, action, selection, rate, who, reason, target) ON ebb.operations'),
 		(console,  'INSERT ON ebb.operation_items'),
