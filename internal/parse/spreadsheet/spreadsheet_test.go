@@ -73,8 +73,11 @@ func TestWorkbook_HasNumbersOnlyForAmounts(t *testing.T) {
 
 func TestWorkbook_ShowsEveryCellInLibreOffice(t *testing.T) {
 	t.Parallel()
-	if _, err := exec.LookPath("soffice"); err != nil || testing.Short() {
-		t.Skip("needs LibreOffice, and takes seconds")
+	if testing.Short() {
+		t.Skip("LibreOffice takes seconds to start")
+	}
+	if _, err := exec.LookPath("soffice"); err != nil {
+		t.Skip("LibreOffice is not installed")
 	}
 	dir := t.TempDir()
 	path := filepath.Join(dir, "customers.xlsx")
