@@ -12,6 +12,7 @@ import (
 
 	"github.com/ebbline/ebb/internal/console"
 	"github.com/ebbline/ebb/internal/console/signin"
+	"github.com/ebbline/ebb/internal/parse/spreadsheet"
 	"github.com/ebbline/ebb/internal/store/inbox"
 	"github.com/ebbline/ebb/internal/store/keyring"
 	"github.com/ebbline/ebb/internal/store/sagastore"
@@ -95,6 +96,11 @@ func (b fixture) observe(sagaID string, guesses []string) map[string]string {
 	seen := map[string]string{}
 	record := func(request string, a response) {
 		require.Less(b, a.status, 500, "%s: %s", request, a.text)
+		if a.header.Get("Content-Type") == spreadsheet.XLSX.MediaType() { // its times are compressed
+			rows, err := spreadsheet.ReadWorkbook([]byte(a.text), "Export", 1<<20)
+			require.NoError(b, err)
+			a.text = fmt.Sprint(rows)
+		}
 		seen[volatile.ReplaceAllString(request, "~")] = volatile.ReplaceAllString(fmt.Sprint(a.status, a.header, a.text), "~")
 	}
 	get := func(path string) { record(path, b.getAs(signin.Operator, path)) } // an admin may confirm a guess of the customer

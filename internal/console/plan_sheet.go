@@ -47,7 +47,7 @@ func (c *Console) downloadSheet(w http.ResponseWriter, r *http.Request) error {
 	}
 	format := cmp.Or(in.Format, spreadsheet.CSV)
 	if format != spreadsheet.CSV && format != spreadsheet.XLSX {
-		return &inputError{errors.New("format must be csv or xlsx")}
+		return invalidField("format", "choose one of the formats", errors.New("format must be csv or xlsx"))
 	}
 	filter := inspect.Filter{Destination: in.Destination, Direction: in.Direction, Since: in.Since, Until: in.Until}
 	questions, err := bulk.Questions(r.Context(), c.configFor(r), filter)

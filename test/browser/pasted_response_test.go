@@ -64,6 +64,7 @@ func TestConsole_AnswersWithSheet(t *testing.T) {
 	answer := fmt.Sprintf(`,happened,"{""transaction"":{""id"":""%s""}}"`, charge)
 	b.until(fmt.Sprintf(`(() => {
 		const form = document.querySelector("[aria-label=Download]"), request = new XMLHttpRequest();
+		form.elements.format.value = "csv";
 		request.open("GET", form.action + "?" + new URLSearchParams(new FormData(form)), false);
 		request.send();
 		const chosen = new DataTransfer(), input = document.getElementById("sheet-file");
