@@ -8,6 +8,7 @@ import (
 
 	"github.com/jackc/pgx/v5"
 
+	"github.com/ebbline/ebb/internal/ops/explain"
 	"github.com/ebbline/ebb/internal/ops/inspect"
 	"github.com/ebbline/ebb/internal/saga"
 	"github.com/ebbline/ebb/internal/store/sagastore"
@@ -76,6 +77,9 @@ func isDecision(w saga.Work) bool { return w.Dest == "" }
 
 // describeResult returns what happens to an item, and the work that follows from it.
 func (p *planner) describeResult(r sagastore.Released) []PlannedStep {
+	if p.resolution.Action == explain.StopUndo && r.Err == nil {
+		return p.describeStop(r)
+	}
 	var steps []PlannedStep
 	if r.Dest != "" || r.Err != nil {
 		steps = append(steps, p.describeItem(r))
