@@ -19,6 +19,23 @@ type actionForm struct {
 	// Heading names the step or event of this action and the following ones in the menu. It is empty if the
 	// page's headline does.
 	Heading string
+	// Epoch ties an answer to the attempt that it is about. It is 0 for other actions.
+	Epoch int64
+}
+
+// answeredEpoch returns the epoch of the parked step about whose attempt an action gives an answer, or 0.
+func answeredEpoch(action explain.AvailableAction, sagas []sagastore.SagaView) int64 {
+	if !slices.Contains([]explain.Action{explain.Happened, explain.NotHappened, explain.Rejected}, action.Action) {
+		return 0
+	}
+	for _, v := range sagas {
+		for _, step := range v.Steps {
+			if step.State == saga.Parked && action.AppliesTo(v, step) {
+				return step.Epoch
+			}
+		}
+	}
+	return 0
 }
 
 // Manual reports whether the form asks for a reference to the manual work.
@@ -106,7 +123,8 @@ func (c *Console) newActionMenu(ctx context.Context, order inspect.Summary, saga
 		actions = append(actions, more...)
 	}
 	for i, action := range actions {
-		m.Others = append(m.Others, actionForm{AvailableAction: action, ID: "action-" + strconv.Itoa(i)})
+		form := actionForm{AvailableAction: action, ID: "action-" + strconv.Itoa(i), Epoch: answeredEpoch(action, sagas)}
+		m.Others = append(m.Others, form)
 	}
 	if recommended >= 0 {
 		m.promote(recommended, deciding)

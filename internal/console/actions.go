@@ -1,6 +1,7 @@
 package console
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"net/http"
@@ -27,6 +28,32 @@ func (c *Console) availableActions(r *http.Request) ([]explain.AvailableAction, 
 type decisionInput struct {
 	resolve.Request
 	Saga string `json:"sagaId"`
+	// Epoch is that of the step when a page asked about its attempt, or 0.
+	Epoch int64 `json:"epoch,omitempty"`
+}
+
+// errAttemptedSince refuses an answer about an earlier attempt.
+var errAttemptedSince = errors.New("the call has been sent again since you opened the page, so your answer may no longer be true. " +
+	"Look the call up again")
+
+// checkEpoch returns errAttemptedSince if the step has had another attempt since the page asked about it. From the preview
+// on, the plan guards against that.
+func (c *Console) checkEpoch(ctx context.Context, d bulk.Decision, epoch int64) error {
+	if epoch == 0 {
+		return nil
+	}
+	v, err := c.Store.Views.SagaOf(ctx, d.Saga)
+	if err != nil {
+		return err
+	}
+	direction, err := d.StepDirection()
+	if err != nil {
+		return err
+	}
+	if step := v.Saga.Step(d.Destination, direction); step != nil && step.Epoch != epoch {
+		return &statusError{http.StatusConflict, errAttemptedSince}
+	}
+	return nil
 }
 
 func (in decisionInput) decision() (bulk.Decision, error) {
@@ -52,6 +79,9 @@ func (c *Console) previewAction(w http.ResponseWriter, r *http.Request) error {
 	}
 	d, err := in.decision()
 	if err != nil {
+		return err
+	}
+	if err := c.checkEpoch(r.Context(), d, in.Epoch); err != nil {
 		return err
 	}
 	plan, err := d.Preview(r.Context(), c.StatusConfig)

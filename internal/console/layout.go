@@ -23,6 +23,8 @@ type layoutData struct {
 	Path    string // request path without the /api prefix
 	Query   url.Values
 	Sidebar sidebar
+	// StandIn is the page that Back loads in place of this one, if this one answers a POST request.
+	StandIn string
 }
 
 // Viewer reports whether the user may open pages. Others see only errors, without navigation.

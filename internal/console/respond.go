@@ -180,6 +180,9 @@ func (c *Console) render(w http.ResponseWriter, r *http.Request, status int, nam
 	f.User = signin.UserOf(r.Context())
 	f.Path = strings.TrimPrefix(r.URL.Path, "/api")
 	f.Query = r.URL.Query()
+	if r.Method == http.MethodPost {
+		f.StandIn = c.pageOf(r)
+	}
 	part := "layout"
 	if isPoll(r) && f.Live {
 		part = "poll"

@@ -86,6 +86,15 @@
     location.reload();
   });
 
+  // Going back to the answer to a form would end on the browser's own error page, so another page takes its place in the
+  // history when the user moves on. Until then, a reload submits the form again, and keeps what was typed.
+  const standIn = document.getElementById("main").dataset.standIn;
+  function moveOn(e) {
+    if (standIn && (e.type === "submit" || e.target.closest("a:not([href^='#'])"))) history.replaceState(null, "", standIn);
+  }
+  document.addEventListener("submit", moveOn);
+  document.addEventListener("click", moveOn);
+
   function enhance(within) {
     localTimes(within);
     copyButtons(within);
