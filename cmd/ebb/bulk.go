@@ -121,6 +121,10 @@ func printAggregates(w io.Writer, plan bulk.Plan) {
 			fmt.Fprintf(w, "%s %s: %s\n", o.Aggregate, escape(o.AggregateID), escape(strings.Join(undos, ", ")))
 		}
 	}
+	for _, event := range plan.LaterEvents {
+		fmt.Fprintf(w, "%s %s (%s): %s\n",
+			wording.Quantity(event.Events, "later event"), escape(event.Type), escape(event.Subjects()), event.Effect)
+	}
 	printResolvedCalls(w, plan)
 	printResolutionExamples(w, plan)
 }

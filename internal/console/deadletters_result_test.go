@@ -41,6 +41,8 @@ func TestDeadLetters_ShowTheSameResultEveryTime(t *testing.T) {
 	require.Contains(t, b.get(preview).text, "<h1>30 dead letters dismissed", "Back")
 	b.exec("UPDATE ebb.plans SET created_at = created_at - interval '1 day'")
 	require.Contains(t, b.get(preview).text, "No matching dead letters")
+	b.exec(`INSERT INTO ebb.dead_letters (topic, partition, record_offset, reason, headers) VALUES ('other', 1, 1, 'new', '[]')`)
+	planIn(t, b.get(preview).text) // deletes the expired plans
 	require.Equal(t, path, b.post("/api/deadletters/dismiss", form).header.Get("Location"))
 
 	first := b.get(path).text

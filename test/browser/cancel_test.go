@@ -45,3 +45,20 @@ func TestBulkCancel_KeepsTheRestAfterAStop(t *testing.T) {
 	require.Less(t, canceled, 3)
 	require.Len(t, s.sim.Effects(simulator.Filter{Destination: simulator.Billing, Direction: simulator.Undo}), canceled)
 }
+
+func TestCancelPreview_TellsOfTheDelivery(t *testing.T) {
+	t.Parallel()
+	s := start(t)
+	b := openTab(t, s.API())
+	id := b.create("customer-4", "10")
+	b.click("#ship")
+	b.click("#deliver")
+	hotel{stack: s, t: t}.await("ebb.sagas WHERE kind = 'change' AND state = 'COMPLETED' HAVING count(*) >= 2")
+	b.open("/aggregates/order/" + id + "/cancel")
+	b.waitText("#later-events", "stays in effect")
+	b.checkPage("cancel-later-events")
+
+	out, code := s.CLI("saga", "cancel", "order/"+id, "--dry-run")
+	require.Zero(t, code, out)
+	require.Regexp(t, `later events? \S+ \(order/`+id+`\): its call to \S+ stays in effect`, out)
+}

@@ -77,6 +77,8 @@ type Plan struct {
 	Notes []string `json:"notes,omitempty"`
 	// Rows lists the rows of that sheet, and the calls that it leaves without one. The most important come first.
 	Rows []PlannedRow `json:"rows,omitempty"`
+	// LaterEvents lists the events that have followed the creates which a cancel undoes.
+	LaterEvents []LaterEvent `json:"laterEvents,omitempty"`
 	// AsksForDecision reports that a cancel meets a pivot, so that an operator must then keep or undo the completed steps.
 	AsksForDecision bool `json:"-"`
 	// LeftOut is the effect of the steps that match but are not acted on: Skip, Unchanged or StaysInDoubt.
@@ -190,6 +192,9 @@ func (p *planner) build(ctx context.Context, args pgx.NamedArgs) error {
 			return err
 		}
 		if err := p.add(ctx, results); err != nil {
+			return err
+		}
+		if err := p.addLaterEvents(ctx, results); err != nil {
 			return err
 		}
 	}
@@ -421,7 +426,7 @@ func (p *planner) seconds(ctx context.Context, items, rate int) (int64, error) {
 			calls[entry.Destination] += entry.Steps
 		case UndoAndDo:
 			calls[entry.Destination] += 2 * entry.Steps
-		case AlreadyDone, Reclassify, Manual, Record, Skip, Unchanged, StaysInDoubt:
+		case AlreadyDone, Reclassify, Manual, Record, Skip, Unchanged, StaysInDoubt, StaysInEffect:
 		}
 	}
 	for name, n := range calls {

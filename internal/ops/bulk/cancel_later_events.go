@@ -1,0 +1,124 @@
+package bulk
+
+import (
+	"context"
+	"slices"
+	"strings"
+
+	"github.com/ebbline/ebb/internal/saga"
+	"github.com/ebbline/ebb/internal/store/sagastore"
+	"github.com/ebbline/ebb/internal/wording"
+)
+
+// LaterEvent is an event that has followed the create of aggregates that a plan cancels, such as a delivery.
+type LaterEvent struct {
+	Type string `json:"type"`
+	// Effect says what the cancel does to the event's calls.
+	Effect string `json:"effect"`
+	// Events counts the events of this Type and Effect.
+	Events int `json:"events"`
+	// Aggregates has those with such an event and this Effect, each once as SOURCE/ID.
+	Aggregates []string `json:"aggregates"`
+}
+
+// Subjects names the first aggregates, as in "order/1, order/2, order/3 and 2 more".
+func (e LaterEvent) Subjects() string {
+	const maxNames = 3
+	names := slices.Clone(e.Aggregates[:min(len(e.Aggregates), maxNames)])
+	if more := len(e.Aggregates) - len(names); more > 0 {
+		names = append(names, wording.Number(more)+" more")
+	}
+	return wording.List(names)
+}
+
+// addLaterEvents lists the events that follow the creates of simulated cancels. Other actions have none.
+func (p *planner) addLaterEvents(ctx context.Context, cancels []sagastore.Released) error {
+	if p.action != Cancel {
+		return nil
+	}
+	var creates []saga.ID
+	for _, cancel := range cancels {
+		creates = append(creates, cancel.Saga)
+	}
+	aggregates, env, err := p.cfg.Store.Views.Snapshot(ctx, creates)
+	if err != nil {
+		return err
+	}
+	described := map[saga.ID]bool{} // an aggregate has a second cancel if a second create waits
+	for _, cancel := range cancels {
+		before := aggregates[cancel.Saga]
+		if before == nil || p.skipped[cancel.SelectedStep] {
+			continue
+		}
+		after := before.Clone()
+		if err := after.CancelByOperator(env, cancel.Saga, dryRunAction.Reason); err != nil {
+			continue // it has been canceled since it was selected
+		}
+		create := slices.Index(before.Sagas, before.Find(cancel.Saga))
+		for _, s := range before.Sagas[create+1:] {
+			if described[s.ID] || s.Kind == saga.Repeat || isUndone(s) {
+				continue
+			}
+			described[s.ID] = true
+			effect := describeLaterEvent(s, isUndone(after.Find(s.ID)), cancel.Impact.Work)
+			p.addLaterEvent(s.EventType, effect, p.aggregates[cancel.Saga])
+		}
+	}
+	return nil
+}
+
+func isUndone(s *saga.Saga) bool { return s.State.BeingCompensated() || s.State == saga.Compensated }
+
+func (p *planner) addLaterEvent(eventType, effect string, key sagastore.Key) {
+	at := slices.IndexFunc(p.plan.LaterEvents, func(e LaterEvent) bool { return e.Type == eventType && e.Effect == effect })
+	if at < 0 {
+		at = len(p.plan.LaterEvents)
+		p.plan.LaterEvents = append(p.plan.LaterEvents, LaterEvent{Type: eventType, Effect: effect})
+	}
+	event := &p.plan.LaterEvents[at]
+	event.Events++
+	if n := len(event.Aggregates); n == 0 || event.Aggregates[n-1] != key.String() { // an aggregate's events are adjacent
+		event.Aggregates = append(event.Aggregates, key.String())
+	}
+}
+
+// describeLaterEvent says what a cancel does to the calls of s. undone reports whether the cancel covers s,
+// and work is that of the cancel.
+func describeLaterEvent(s *saga.Saga, undone bool, work []saga.Work) string {
+	var clauses []string
+	for _, t := range s.Steps {
+		madeNoCall := t.State.Terminal() && t.State != saga.Succeeded
+		if t.Dir != saga.Do || madeNoCall {
+			continue
+		}
+		at := slices.IndexFunc(work, func(w saga.Work) bool { return w.Saga == s.ID && w.Dest == t.Dest })
+		var fate string
+		switch {
+		case !undone && t.State == saga.Succeeded:
+			fate = "stays in effect"
+		case !undone:
+			fate = "is not dropped"
+		case at >= 0 && work[at].Manual != "":
+			fate = "is left to you"
+		case at >= 0 && t.State == saga.Succeeded:
+			fate = "is undone"
+		case t.State == saga.Succeeded && t.UndoMode == saga.UndoNone:
+			fate = "stays in effect, because it has no undo"
+		case t.State == saga.Succeeded:
+			fate = "is already being undone or given up"
+		case at >= 0:
+			fate = "may have taken effect, and any undo then follows"
+		default:
+			fate = "is never made"
+		}
+		clauses = append(clauses, "its call to "+t.Dest+" "+fate)
+	}
+	if len(clauses) == 0 {
+		return "it has no call to undo"
+	}
+	effect := strings.Join(clauses, "; ")
+	if slices.ContainsFunc(work, isDecision) {
+		effect += ", unless you then decide to undo the completed steps"
+	}
+	return effect
+}
