@@ -323,7 +323,9 @@ paths:
         - { name: effectRemains, in: query, description: Only sagas with an effect that was not undone, schema: { type: boolean } }
         - name: since
           in: query
-          description: "Earliest event time, or call time for resend: 09:00 (today, UTC), 2h (ago) or an RFC 3339 timestamp"
+          description: >-
+            Selects the aggregates created at or after this time: 09:00 (today, UTC), 2h (ago) or an RFC 3339 timestamp.
+            For replay and redo, the period applies to each event instead, and for resend to each call.
           schema: { type: string }
         - { name: until, in: query, description: "End of the time range, exclusive", schema: { type: string } }
         - { name: rejectedSince, in: query, description: Only sagas that were rejected at this time or later, schema: { type: string } }
@@ -348,8 +350,8 @@ paths:
         - { name: destination, in: query, required: true, schema: { type: string } }
         - { name: direction, in: query, schema: { enum: [do, undo], default: do } }
         - { name: format, in: query, description: A spreadsheet keeps IDs as text only in xlsx, schema: { enum: [csv, xlsx], default: csv } }
-        - { name: since, in: query, description: Selects the events at or after this time, schema: { type: string, format: date-time } }
-        - { name: until, in: query, description: Selects the events before this time, schema: { type: string, format: date-time } }
+        - { name: since, in: query, description: Selects the aggregates created at or after this time, schema: { type: string, format: date-time } }
+        - { name: until, in: query, description: Selects the aggregates created before this time, schema: { type: string, format: date-time } }
       responses:
         "200":
           description: One row for each call, with a blank answer
@@ -703,6 +705,14 @@ components:
               response: { description: The masked response if it is JSON }
               responseText: { type: string }
               responseWithheld: { type: string }
+              undo:
+                type: object
+                description: The response to the undo of an UNDONE step, if it has a body
+                properties:
+                  status: { type: integer }
+                  response: { description: The masked response if it is JSON }
+                  responseText: { type: string }
+                  responseWithheld: { type: string }
     Finding:
       type: object
       required: [code, subject, severity, group, headline, message, fix]

@@ -121,8 +121,8 @@ func explainWithoutSaga(ctx context.Context, cfg StatusConfig, id string) (a Exp
 }
 
 // caseMatters says where a search cannot ignore case. It has no period.
-const caseMatters = "case matters in event IDs, in the customer and search IDs of encrypted events, " +
-	"and in the other fields of events, requests and responses"
+const caseMatters = "case matters in event IDs, in the IDs that encrypted events contain, " +
+	"and in the data of events, requests and responses"
 
 func (s *search) withoutMatch(ctx context.Context) (a Explanation, err error) {
 	var caveats []string
