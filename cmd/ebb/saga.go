@@ -173,8 +173,8 @@ uncompared, dependency_given_up, create_compensated, after_partial_undo, later_c
 Examples:
 
   ebb saga retry 21 --reason "gateway recovered"
-  ebb saga retry --destination billing --error timeout --since 09:00 --dry-run
-  ebb saga retry --destination billing --error timeout --since 09:00 --yes --wait --reason "gateway recovered"`
+  ebb saga retry --destination billing --error timeout --dry-run
+  ebb saga retry --destination billing --error timeout --yes --wait --reason "gateway recovered"`
 }
 
 func (c *sagaRetryCmd) Run(e *env) error {

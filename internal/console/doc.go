@@ -30,6 +30,15 @@
 // its field, and its words for a page, with [wording.FieldError]. A confirmation comes back with
 // only its reason, because a second preview could contain more than the user has reviewed.
 //
+// # Repeats and Back
+//
+// A confirmation names a plan, which takes effect once, so a double click succeeds twice. A stale
+// form is refused if its plan, its attempt or its pause is no longer the current one.
+//
+// Pages are not cached, so Back loads them again. A page that answers a POST request cannot be
+// loaded, so the script puts the form's own page in its place in the history. A page that the
+// browser restores from memory stays hidden until the session proves to be valid.
+//
 // # Invariants
 //
 //   - Every value is escaped for its context (html/template). The content security policy blocks

@@ -325,7 +325,7 @@ paths:
           in: query
           description: >-
             Selects the aggregates created at or after this time: 09:00 (today, UTC), 2h (ago) or an RFC 3339 timestamp.
-            For replay and redo, the period applies to each event instead, and for resend to each call.
+            For replay, redo and send-now, the period applies to each event instead, and for resend to each call.
           schema: { type: string }
         - { name: until, in: query, description: "End of the time range, exclusive", schema: { type: string } }
         - { name: rejectedSince, in: query, description: Only sagas that were rejected at this time or later, schema: { type: string } }
@@ -787,6 +787,7 @@ components:
         response: { type: string, description: "The destination's response body, if known. It is used to build the undo request." }
         status: { type: integer, description: The HTTP status of that response; 200 by default }
         withoutResponse: { type: boolean, description: Accepts a manual undo; required if the undo request cannot be rendered }
+        epoch: { type: integer, description: "Set by the console's pages. The preview gets status 409 if the step has had another attempt since." }
     Action:
       type: object
       description: A Decision with its plan and a reason
@@ -801,6 +802,7 @@ components:
         response: { type: string }
         status: { type: integer }
         withoutResponse: { type: boolean }
+        epoch: { type: integer }
         plan: { type: string, format: uuid, description: The plan ID returned by the preview }
         reason: { $ref: "#/components/schemas/Reason" }
     OperationAction: { enum: [retry, resolve, replay, resend, redo, cancel] }

@@ -101,8 +101,8 @@ func (c *Console) previewSheet(w http.ResponseWriter, r *http.Request) error {
 	// It loads the form again only if a cookie has changed, so this one has a new value each time. Nothing reads it.
 	http.SetCookie(w, &http.Cookie{Name: "ebb_upload", Value: rand.Text(), Path: "/", HttpOnly: true, SameSite: http.SameSiteStrictMode})
 	err := c.writeSheetPreview(w, r)
-	if err != nil {
-		// The browser's Back button can return to the refused form only if it is stored. It has the user's own input and its mistakes.
+	if err != nil && r.PostForm.Get("sheet") == "" {
+		// Back can return to the refused form only if it is stored. It then names the mistakes, but has no pasted responses.
 		w.Header().Set("Cache-Control", "private, no-cache")
 	}
 	return err

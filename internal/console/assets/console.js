@@ -80,10 +80,12 @@
   addEventListener("pageshow", showPicked); // the browser restores checkboxes when the user goes back
 
   // Back may restore a page from memory after its user has signed out, so the server must decide again.
-  addEventListener("pageshow", (e) => {
+  addEventListener("pageshow", async (e) => {
     if (!e.persisted || !document.querySelector(".user button")) return;
-    document.body.replaceChildren();
-    location.reload();
+    document.body.style.visibility = "hidden";
+    const response = await fetch("/api/openapi.yaml", { method: "HEAD", redirect: "manual" }).catch(() => null);
+    if (response?.ok) document.body.style.visibility = "";
+    else location.reload();
   });
 
   // Going back to the answer to a form would end on the browser's own error page, so another page takes its place in the

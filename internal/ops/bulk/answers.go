@@ -46,6 +46,17 @@ func ReadSheet(r io.Reader) (*Sheet, error) {
 	return &Sheet{Answers: answers}, nil
 }
 
+// addChecksums completes the IDs of the calls' questions in a sheet that has no checksums.
+func (s *Sheet) addChecksums(calls []doubtfulCall) {
+	complete := map[string]string{}
+	for _, call := range calls {
+		complete[sheet.WithoutChecksum(call.question())] = call.question()
+	}
+	for i, row := range s.Answers {
+		s.Answers[i].Question = cmp.Or(complete[row.Question], row.Question)
+	}
+}
+
 func (s *Sheet) rowsByQuestion() map[string][]sheet.Answer {
 	rows := map[string][]sheet.Answer{}
 	for _, row := range s.Answers {
@@ -101,6 +112,7 @@ func (p *planner) selectFromSheet(ctx context.Context) ([]sagastore.SelectedStep
 	if err != nil {
 		return nil, err
 	}
+	p.sheet.addChecksums(calls)
 	rows := p.sheet.rowsByQuestion()
 
 	type subject struct {

@@ -1,6 +1,7 @@
 package bulk
 
 import (
+	"crypto/sha256"
 	"cmp"
 	"encoding/base64"
 	"fmt"
@@ -369,4 +370,16 @@ func TestSheet_StoredRowsAreEncryptedAndErased(t *testing.T) {
 	require.Equal(t, 1, b.await(id, finished).Succeeded)
 	undos := undosOf(b.plan(Selection{Action: Cancel, Filter: inspect.Filter{ID: "2"}}))
 	require.Contains(t, undos["order/2"][0], "secret_2")
+}
+
+func TestSheet_OfAnEarlierVersionIsRecorded(t *testing.T) {
+	t.Parallel()
+	b := setupCharges(t, 1)
+	calls, err := findDoubtfulCalls(t.Context(), b.config(), inspect.Predicate{})
+	require.NoError(t, err)
+	sum := sha256.Sum256(fmt.Appendln(nil, calls[0].Saga, calls[0].Dest, calls[0].Dir, calls[0].Epoch, calls[0].sentUntil.UnixMicro()))
+	row := sheet.Answer{Question: fmt.Sprintf("q%x", sum[:10]), Action: explain.NotHappened}
+
+	plan := b.preview(Selection{Action: Resolve, Sheet: &Sheet{Answers: []sheet.Answer{row}}})
+	require.Equal(t, 1, plan.Items)
 }

@@ -36,8 +36,9 @@
 //
 //   - Only previewed items are affected. Every filter is applied or rejected.
 //   - A lane fails if its first three items fail, or if a later batch fails without any success.
-//     It then releases nothing, and the operation stops once no other lane has items to release.
-//     Another retry starts with the steps that it did not reach.
+//     It then releases nothing, and neither does a lane that shares a destination with it. The
+//     operation stops once no other lane has items to release. Another retry starts with the
+//     steps that it did not reach.
 //   - A plan takes effect once. Executing it again succeeds, and changes nothing.
 //   - A rejected step is parked again, so it never causes its aggregate to be compensated.
 //   - Every item is in exactly one state and finishes once, so the counts always add up.

@@ -61,39 +61,83 @@ type nextBatch struct {
 	failure string
 }
 
-// openLanesSQL selects the lanes that have pending items, each with its latest batch.
-const openLanesSQL = `SELECT lane, max(batch) FROM ebb.operation_items WHERE operation = $1
-GROUP BY lane HAVING bool_or(state = 'PENDING') ORDER BY lane`
+// lane is the state of the items that wait for the same destinations.
+type lane struct {
+	name       string
+	batch      int // the latest one
+	hasPending bool
+	next       nextBatch // what pace allows
+}
 
-// chooseBatch returns the next batch of the first lane that can continue. It returns a failure only if all lanes have failed.
-func (r *Runner) chooseBatch(ctx context.Context, operation int64) (nextBatch, error) {
-	type lane struct {
-		Name  string
-		Batch int
-	}
-	rows, _ := r.cfg.Pool.Query(ctx, openLanesSQL, operation) // CollectRows returns the error
-	lanes, err := pgx.CollectRows(rows, pgx.RowToStructByPos[lane])
+// sharesDestination reports whether the items of both lanes wait for a common destination.
+func (l lane) sharesDestination(other lane) bool {
+	others := strings.Fields(other.name)
+	return slices.ContainsFunc(strings.Fields(l.name), func(name string) bool { return slices.Contains(others, name) })
+}
+
+const lanesSQL = `SELECT lane, max(batch), bool_or(state = 'PENDING') FROM ebb.operation_items WHERE operation = $1
+GROUP BY lane ORDER BY lane`
+
+// readLanes returns the lanes of an operation.
+func (r *Runner) readLanes(ctx context.Context, operation int64) ([]lane, error) {
+	rows, _ := r.cfg.Pool.Query(ctx, lanesSQL, operation) // CollectRows returns the error
+	lanes, err := pgx.CollectRows(rows, func(row pgx.CollectableRow) (l lane, err error) {
+		err = row.Scan(&l.name, &l.batch, &l.hasPending)
+		return l, err
+	})
 	if err != nil {
-		return nextBatch{}, err
+		return nil, err
 	}
-	var failures []string
-	for _, l := range lanes {
+	for i, l := range lanes {
 		var results batchResults
 		var example string
-		row := r.cfg.Pool.QueryRow(ctx, batchResultsSQL, operation, l.Batch, l.Name)
+		row := r.cfg.Pool.QueryRow(ctx, batchResultsSQL, operation, l.batch, l.name)
 		if err := row.Scan(&results.succeeded, &results.scheduled, &results.failed, &results.pending, &example); err != nil {
-			return nextBatch{}, err
+			return nil, err
 		}
-		number, items, stop := pace(l.Batch, results)
-		if items > 0 {
-			return nextBatch{lane: l.Name, number: number, items: items}, nil
-		}
+		number, items, stop := pace(l.batch, results)
+		lanes[i].next = nextBatch{lane: l.name, number: number, items: items}
 		if stop {
-			failures = append(failures, fmt.Sprintf("the last %d attempts failed (example: %s)", results.failed, example))
+			lanes[i].next.failure = fmt.Sprintf("the last %d attempts failed (example: %s)", results.failed, example)
 		}
 	}
-	if len(failures) < len(lanes) {
-		return nextBatch{}, nil
+	return lanes, nil
+}
+
+// chooseBatch returns the next batch of the first lane that can continue. It returns a failure only if failures hold up
+// every lane that has pending items.
+func chooseBatch(lanes []lane) nextBatch {
+	var failures []string
+	var isWaiting bool
+	for _, l := range lanes {
+		if !l.hasPending {
+			continue
+		}
+		switch failure := l.failureAmong(lanes); {
+		case failure != "":
+			failures = append(failures, failure)
+		case l.next.items > 0:
+			return l.next
+		default:
+			isWaiting = true
+		}
 	}
-	return nextBatch{failure: strings.Join(failures, "; ")}, nil
+	if isWaiting {
+		return nextBatch{}
+	}
+	slices.Sort(failures)
+	return nextBatch{failure: strings.Join(slices.Compact(failures), "; ")}
+}
+
+// failureAmong returns the failure of l, or else that of a lane with which it shares a destination, or "".
+func (l lane) failureAmong(lanes []lane) string {
+	if l.next.failure != "" {
+		return l.next.failure
+	}
+	for _, other := range lanes {
+		if other.next.failure != "" && l.sharesDestination(other) {
+			return other.next.failure
+		}
+	}
+	return ""
 }

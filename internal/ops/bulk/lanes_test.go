@@ -133,3 +133,18 @@ func TestLanes_CancelsWithoutUndosDoNotWaitForRefunds(t *testing.T) {
 	}
 	b.requireCounts(id, 5, 1, 2)
 }
+
+func TestLanes_FailureHoldsUpThoseWithTheSameDestination(t *testing.T) {
+	t.Parallel()
+	ready := func(name string) lane {
+		return lane{name: name, hasPending: true, next: nextBatch{lane: name, number: 1, items: 1}}
+	}
+	failed := lane{name: "billing", hasPending: true, next: nextBatch{failure: "refunds fail"}}
+	exhausted := lane{name: "billing", next: failed.next}
+	waiting := lane{name: "crm", hasPending: true}
+
+	require.Equal(t, failed.next, chooseBatch([]lane{failed, ready("billing crm")}))
+	require.Equal(t, failed.next, chooseBatch([]lane{exhausted, ready("billing crm")}))
+	require.Equal(t, ready("crm").next, chooseBatch([]lane{failed, ready("billing crm"), ready("crm")}))
+	require.Zero(t, chooseBatch([]lane{failed, waiting}))
+}

@@ -159,10 +159,12 @@ func (r *Runner) advance(ctx context.Context, o operation) (progressed bool, err
 		return false, nil
 	}
 	if o.unreleased == 0 {
-		next, err := r.chooseBatch(ctx, o.id)
-		switch {
-		case err != nil:
+		lanes, err := r.readLanes(ctx, o.id)
+		if err != nil {
 			return false, err
+		}
+		next := chooseBatch(lanes)
+		switch {
 		case next.failure != "":
 			return true, r.stop(ctx, o, next.failure+"; "+stopAdvice)
 		case next.items == 0:

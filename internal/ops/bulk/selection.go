@@ -48,7 +48,8 @@ const (
 // sagas, or of their steps, whose state allows it.
 //
 // For Replay, Resend and Redo, Destination is the receiver, and the period applies to each event rather than to the
-// creation of its aggregate. For Resend, it is the period that the destination lost, so it applies to the calls.
+// creation of its aggregate. For Resend, it is the period that the destination lost, so it applies to the calls. Sending calls
+// now also goes by their events, because a delay counts from the event.
 type Selection struct {
 	Action Action
 	inspect.Filter
@@ -214,7 +215,7 @@ func (s Selection) compile(ctx context.Context, cfg inspect.StatusConfig) (inspe
 	if err != nil {
 		return p, err
 	}
-	p.ByEventTime = s.Action.replays()
+	p.ByEventTime = s.Action.replays() || s.Resolution.Action == explain.SendNow
 	if s.ID != "" {
 		_, err = p.Target.Sagas(ctx, cfg.Store.Views) // unlike a cancel, which reports why there is no saga
 	}

@@ -49,9 +49,9 @@ type Filter struct {
 	Error string `json:"error,omitempty" help:"Select sagas with such a step by the API's own error, its HTTP status, or both, such as '409 balance_insufficient'. A failure without a response has a name such as timeout. With --code, give the whole error." placeholder:"ERROR" nonempty:""`
 
 	// Since and Until apply to [Summary.CreatedAt], so that an aggregate belongs to only one of two adjacent periods.
-	// Only a replay differs; see [Predicate.ByEventTime].
-	Since         time.Time `json:"since,omitempty" help:"Select the aggregates created at or after this time, such as ${times}. A replay selects by the time of each event instead." placeholder:"TIME" nonempty:""`
-	Until         time.Time `json:"until,omitempty" help:"Select the aggregates created before this time. A replay selects by the time of each event instead." placeholder:"TIME" nonempty:""`
+	// Only a replay and send-now differ; see [Predicate.ByEventTime].
+	Since         time.Time `json:"since,omitempty" help:"Select the aggregates created at or after this time, such as ${times}. A replay and send-now go by the time of each event." placeholder:"TIME" nonempty:""`
+	Until         time.Time `json:"until,omitempty" help:"Select the aggregates created before this time. A replay and send-now go by the time of each event." placeholder:"TIME" nonempty:""`
 	RejectedSince time.Time `json:"rejectedSince,omitempty" help:"Select sagas that a rejection failed at or after this time." placeholder:"TIME" nonempty:""`
 	RejectedUntil time.Time `json:"rejectedUntil,omitempty" help:"Select sagas that a rejection failed before this time." placeholder:"TIME" nonempty:""`
 }
@@ -155,7 +155,7 @@ type Predicate struct {
 	// Target is what ID refers to, or zero.
 	Target Target
 	// ByEventTime applies Since and Until to each event, and not to the creation of its aggregate. A replay sets it,
-	// because it must not miss a later event of an older aggregate.
+	// because it must not miss a later event of an older aggregate. So does send-now.
 	ByEventTime bool
 
 	words            explain.Vocabulary // set if Code or Error is

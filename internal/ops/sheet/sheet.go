@@ -87,14 +87,17 @@ const checkDigits = 4
 // QuestionID returns the ID of the question about the given facts. Its first letter keeps a spreadsheet from taking it for a number.
 func QuestionID(facts ...any) string {
 	sum := sha256.Sum256(fmt.Appendln(nil, facts...))
-	return withChecksum(fmt.Sprintf("q%x", sum[:8]))
+	return withChecksum(fmt.Sprintf("q%x", sum[:10]))
 }
 
 // IsQuestionID reports whether [QuestionID] can have returned id. Ebb does not store its questions, so only the checksum
 // tells a mistyped one from one that is no longer open.
 func IsQuestionID(id string) bool {
-	return len(id) > checkDigits && id == withChecksum(id[:len(id)-checkDigits])
+	return len(id) > checkDigits && id == withChecksum(WithoutChecksum(id))
 }
+
+// WithoutChecksum returns a question's ID without its checksum, which older sheets lack.
+func WithoutChecksum(id string) string { return id[:len(id)-checkDigits] }
 
 func withChecksum(text string) string {
 	sum := sha256.Sum256([]byte(text))
