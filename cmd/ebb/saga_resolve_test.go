@@ -214,7 +214,8 @@ func TestSagaCancel_AcceptsLossOfStoppedOperation(t *testing.T) {
 	run(exitOK, "saga cancel 1 --yes")
 	run(exitRejected, accept)
 	run(exitOK, "operation stop 1")
-	run(exitRejected, "operation stop 1")
+	run(exitOK, "operation stop 1") // a repeat
+	run(exitRejected, "operation pause 1")
 	require.Contains(t, run(exitOK, accept), "order/1")
 	require.Contains(t, run(exitOK, accept), "left nothing")
 }

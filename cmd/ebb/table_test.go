@@ -58,7 +58,7 @@ func TestListCommands_FitAndStartWithID(t *testing.T) {
 	t.Parallel()
 	c := newWhyFixture(t)
 	id := strings.Repeat("1", 90)
-	long := strings.Repeat("the gateway is down ", 15)
+	long := strings.TrimSpace(strings.Repeat("the gateway is down ", 15))
 	c.parkOrder(id)
 	c.exec("UPDATE ebb.steps SET reason = '" + long + "', failure_name = '" + long + "'")
 	c.exec(`INSERT INTO ebb.dead_letters (topic, partition, record_offset, key, reason, headers)

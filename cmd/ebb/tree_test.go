@@ -28,7 +28,7 @@ func TestCommandTree(t *testing.T) {
 	want := map[string]string{
 		"init": "", "up": "", "check": "", "test": "", "apply": "", "completion": "",
 		"status": "", "why": "", "replay": "", "recover": "",
-		"saga":        "list show retry record skip send-now accept-conflict dismiss-conflict sheet answer cancel undo keep undo-held",
+		"saga":        "list show retry record skip stop-undo send-now accept-conflict dismiss-conflict sheet answer cancel undo keep undo-held",
 		"destination": "list show add pause resume conditions",
 		"source":      "list show add backfill remove",
 		"dlq":         "list show retry dismiss",
