@@ -15,6 +15,7 @@ func TestParseTime(t *testing.T) {
 	for text, want := range map[string]string{
 		"1d":                        "2026-12-24 23:00:00",
 		"1w":                        "2026-12-18 23:00:00",
+		"0.5w":                      "2026-12-22 11:00:00",
 		"2w ago":                    "2026-12-11 23:00:00",
 		"1.5d":                      "2026-12-24 11:00:00",
 		"1d30m ago":                 "2026-12-24 22:30:00",
@@ -32,6 +33,7 @@ func TestParseTime(t *testing.T) {
 	}
 	for _, text := range []string{
 		" ", "d", ".d", "7", "-2h", "0s", "1d2", "1d-2h", "999999d", "99999w", "09:00 ago", "2026-02-30", "0001-01-01",
+		"30501w", "213504d", "106751d24h", "1.2.3w", // 30501w and 213504d would wrap around to a few days
 	} {
 		_, err := timetext.ParseTime(text, now)
 		require.Error(t, err, text)
