@@ -13,6 +13,7 @@ import (
 
 	"github.com/go-playground/form/v4"
 
+	"github.com/ebbline/ebb/internal/parse/pasted"
 	"github.com/ebbline/ebb/internal/parse/timetext"
 	"github.com/ebbline/ebb/internal/wording"
 )
@@ -47,7 +48,7 @@ func readQuery(r *http.Request, in any) error {
 	return nil
 }
 
-func isBlank(text string) bool { return strings.TrimSpace(text) == "" }
+func isBlank(text string) bool { return pasted.TrimToEmpty(text) == "" }
 
 // decodeForm decodes values into the struct that in points to. It rejects unknown fields, and repeated
 // ones other than slices. The decoder would ignore them, and a misspelled filter would widen a selection.
@@ -70,7 +71,7 @@ func decodeForm(in any, values url.Values) error {
 		}
 		for _, value := range values[key] {
 			if !isText(fieldType) || slices.Contains(pastedIDs, name) {
-				value = strings.TrimSpace(value)
+				value = pasted.TrimToEmpty(value)
 			}
 			trimmed.Add(key, value)
 		}

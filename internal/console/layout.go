@@ -19,6 +19,7 @@ import (
 type layoutData struct {
 	User    signin.User
 	Live    bool // the page refreshes automatically
+	Reloads bool // it does so even without JavaScript
 	View    any
 	Path    string // request path without the /api prefix
 	Query   url.Values

@@ -87,13 +87,15 @@ func longestField(r *http.Request) (name string) {
 
 // message returns the problem with a paragraph for each line. A field refers to it by its ID.
 func (f refusal) message() template.HTML {
-	var paragraphs template.HTML
+	var out strings.Builder
+	out.WriteString(`<div id="problem">`)
 	for line := range strings.Lines(f.problem) {
 		sentence := wording.Capitalize(strings.TrimSpace(line))
 		if !strings.ContainsAny(sentence[max(len(sentence)-1, 0):], ".?:") {
 			sentence += "."
 		}
-		paragraphs += "<p>" + formatCode(sentence) + "</p>"
+		fmt.Fprintf(&out, "<p>%s</p>", formatCode(sentence))
 	}
-	return `<div id="problem">` + paragraphs + "</div>"
+	out.WriteString("</div>")
+	return template.HTML(out.String()) //nolint:gosec // formatCode escapes the text
 }

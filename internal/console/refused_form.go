@@ -127,13 +127,15 @@ func (c *Console) pageOf(r *http.Request) string {
 		return c.pageOfSaga(r)
 	case strings.HasSuffix(page, "/sheet") && r.PathValue("name") == "":
 		return "/operations/sheet"
+	case strings.HasPrefix(page, "/aggregates."): // an export in any format
+		return "/aggregates"
 	case page == "/deadletters/retry":
 		return pageOfDeadLetters(r.URL.Query()["id"])
 	case isAPI && page != "/operations" && r.PathValue("version") == "": // the last element names the action
 		parent, _, _ := strings.CutLast(page, "/")
 		return cmp.Or(parent, "/")
 	}
-	return strings.TrimSuffix(page, ".csv")
+	return page
 }
 
 // pageOfDeadLetters returns the path of one of the dead letters, or else that of their list.

@@ -28,24 +28,31 @@ import (
 // handler handles a request for a route.
 type handler = func(c *Console, w http.ResponseWriter, r *http.Request) error
 
-// livePage returns a handler that renders the result of read with the named template. The page
+// livePage returns a handler that renders the result of read with the named template. With JavaScript, the page
 // refreshes automatically.
 func livePage[T any](template string, read func(c *Console, r *http.Request) (T, error)) handler {
-	return pageHandler(template, true, live(read))
+	return pageHandler(template, layoutData{Live: true}, live(read))
+}
+
+// reloadingPage is like livePage, but reloads itself without JavaScript. It must have no fields, whose input that would discard.
+func reloadingPage[T any](template string, read func(c *Console, r *http.Request) (T, error)) handler {
+	return pageHandler(template, layoutData{Live: true, Reloads: true}, live(read))
 }
 
 // staticPage is like livePage but does not refresh, because that would discard form input.
 func staticPage[T any](template string, read func(c *Console, r *http.Request) (T, error)) handler {
-	return pageHandler(template, false, read)
+	return pageHandler(template, layoutData{}, read)
 }
 
-func pageHandler[T any](template string, live bool, read func(c *Console, r *http.Request) (T, error)) handler {
+func pageHandler[T any](template string, layout layoutData, read func(c *Console, r *http.Request) (T, error)) handler {
 	return func(c *Console, w http.ResponseWriter, r *http.Request) error {
 		view, err := read(c, r)
 		if err != nil {
 			return err
 		}
-		return c.render(w, r, http.StatusOK, template, layoutData{Live: live, View: view})
+		data := layout
+		data.View = view
+		return c.render(w, r, http.StatusOK, template, data)
 	}
 }
 
@@ -195,19 +202,8 @@ func (c *Console) render(w http.ResponseWriter, r *http.Request, status int, nam
 	if err := c.templates[name].ExecuteTemplate(&b, part, f); err != nil {
 		return fmt.Errorf("render %s: %w", name, err)
 	}
-	write(w, status, "text/html; charset=utf-8", keepInput(b.Bytes()))
+	write(w, status, "text/html; charset=utf-8", b.Bytes())
 	return nil
-}
-
-// reloadTag is the tag of the layout that updates a live page without JavaScript.
-const reloadTag = `<noscript><meta http-equiv="refresh" content="5"></noscript>`
-
-// keepInput removes reloadTag from a page that has a field, because a reload would discard what is being entered.
-func keepInput(page []byte) []byte {
-	if !bytes.Contains(page, []byte(`<label class="field"`)) && !bytes.Contains(page, []byte(`<label class="choice"`)) {
-		return page
-	}
-	return bytes.Replace(page, []byte(reloadTag), nil, 1)
 }
 
 // inputError indicates invalid form or JSON input.

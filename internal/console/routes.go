@@ -21,7 +21,7 @@ type route struct {
 // routeTable lists all routes with their minimum roles. A scoped token reaches only the routes that
 // name its role. A route for signin.Outcomes must serve nothing but the {source} in its path.
 var routeTable = []route{
-	{"GET", "/{$}", signin.Viewer, livePage("status", (*Console).statusPage)},
+	{"GET", "/{$}", signin.Viewer, reloadingPage("status", (*Console).statusPage)},
 	{"GET", "/find", signin.Viewer, (*Console).find},
 	{"GET", "/aggregates", signin.Viewer, livePage("aggregates", (*Console).list)},
 	{"GET", "/aggregates.csv", signin.Viewer, (*Console).export},
@@ -39,7 +39,7 @@ var routeTable = []route{
 	{"POST", "/api/actions", signin.Operator, actionHandler((*Console).performAction)},
 	{"POST", "/api/results", signin.Callback, (*Console).deliverResult},
 
-	{"GET", "/operations", signin.Viewer, livePage("operations", (*Console).operationsPage)},
+	{"GET", "/operations", signin.Viewer, reloadingPage("operations", (*Console).operationsPage)},
 	{"GET", "/operations/new", signin.Operator, staticPage("plan", (*Console).newOperation)},
 	{"GET", "/operations/{id}", signin.Viewer, livePage("operation", (*Console).operationPage)},
 	{"GET", "/operations/{id}/items/{state}", signin.Viewer, staticPage("items", (*Console).operationItems)},
@@ -52,9 +52,9 @@ var routeTable = []route{
 	{"GET", "/api/sheet", signin.Operator, (*Console).downloadSheet},
 	{"POST", sheetPlanPath, signin.Operator, (*Console).previewSheet},
 
-	{"GET", "/deadletters", signin.Viewer, livePage("deadletters", (*Console).deadLettersPage)},
+	{"GET", "/deadletters", signin.Viewer, reloadingPage("deadletters", (*Console).deadLettersPage)},
 	{"GET", "/deadletters/retry", signin.Operator, staticPage("deadletters_retry", (*Console).planDeadLetterRetry)},
-	{"GET", "/deadletters/results/{plan}", signin.Viewer, livePage("deadletters_result", (*Console).deadLetterResult)},
+	{"GET", "/deadletters/results/{plan}", signin.Viewer, reloadingPage("deadletters_result", (*Console).deadLetterResult)},
 	{"GET", "/deadletters/{id}", signin.Viewer, livePage("deadletter", (*Console).deadLetter)},
 	{"GET", "/api/deadletters", signin.Viewer, query((*Console).deadLetters)},
 	{"GET", "/api/deadletters/{id}", signin.Viewer, query((*Console).deadLetter)},
@@ -63,7 +63,7 @@ var routeTable = []route{
 	{"POST", "/api/deadletters/retry", signin.Admin, actionHandler((*Console).resolveDeadLetters)},
 	{"POST", "/api/deadletters/dismiss", signin.Admin, actionHandler((*Console).resolveDeadLetters)},
 
-	{"GET", "/destinations", signin.Viewer, livePage("destinations", (*Console).destinations)},
+	{"GET", "/destinations", signin.Viewer, reloadingPage("destinations", (*Console).destinations)},
 	{"GET", "/destinations/{name}", signin.Viewer, livePage("destination", (*Console).destinationPage)},
 	{"GET", "/api/destinations", signin.Viewer, query((*Console).destinations)},
 	{"GET", "/api/destinations/{name}", signin.Viewer, query((*Console).destination)},
@@ -76,7 +76,7 @@ var routeTable = []route{
 	{"GET", "/api/destinations/{name}/conditions/{version}", signin.Viewer, query((*Console).deployment)},
 	{"POST", "/api/destinations/{name}/conditions/{version}", signin.Admin, actionHandler((*Console).chooseConditions)},
 
-	{"GET", "/sources", signin.Viewer, livePage("sources", (*Console).sourcesPage)},
+	{"GET", "/sources", signin.Viewer, reloadingPage("sources", (*Console).sourcesPage)},
 
 	{"GET", "/audit", signin.Viewer, staticPage("audit", (*Console).audit)},
 

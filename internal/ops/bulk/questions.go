@@ -97,8 +97,12 @@ func Questions(ctx context.Context, cfg inspect.StatusConfig, f inspect.Filter) 
 		return nil, err
 	}
 	if len(calls) > sheet.MaxRows {
-		return nil, fmt.Errorf("%w: %s calls are in doubt, but a sheet holds %s; divide them by time, with since and until",
-			ErrInvalid, wording.Number(len(calls)), wording.Number(sheet.MaxRows))
+		excess := fmt.Sprintf("%s calls are in doubt, but a sheet holds %s", wording.Number(len(calls)), wording.Number(sheet.MaxRows))
+		return nil, &wording.FieldError{
+			Field:   "since",
+			Problem: excess + ". Divide them with Created since and Created before",
+			Err:     fmt.Errorf("%w: %s; divide them by time, with since and until", ErrInvalid, excess),
+		}
 	}
 
 	versions, err := cfg.Store.Registry.Versions(ctx)

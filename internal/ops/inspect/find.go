@@ -120,7 +120,7 @@ func explainWithoutSaga(ctx context.Context, cfg StatusConfig, id string) (a Exp
 	return explainUnstored(ctx, cfg, id)
 }
 
-// caseMatters says where a search cannot ignore case. It has no period.
+// caseMatters says where a search cannot ignore case. It is a clause, to be joined with others.
 const caseMatters = "case matters in event IDs, in the IDs that encrypted events contain, " +
 	"and in the data of events, requests and responses"
 

@@ -11,6 +11,7 @@ import (
 
 	"github.com/ebbline/ebb/internal/ops/explain"
 	"github.com/ebbline/ebb/internal/parse/jsondoc"
+	"github.com/ebbline/ebb/internal/parse/pasted"
 	"github.com/ebbline/ebb/internal/parse/spreadsheet"
 	"github.com/ebbline/ebb/internal/wording"
 )
@@ -32,7 +33,7 @@ type Answer struct {
 // Names reports whether the row may still be about the aggregate with the given ID. Only a CSV file has an apostrophe before
 // a formula, and a spreadsheet may have dropped it. If it has dropped leading zeros, the operator may have looked up another aggregate.
 func (a Answer) Names(aggregateID string) bool {
-	trim := func(cell string) string { return strings.TrimSpace(strings.TrimLeft(cell, "' ")) }
+	trim := func(cell string) string { return pasted.TrimToEmpty(strings.TrimLeft(pasted.TrimToEmpty(cell), "' ")) }
 	returned := trim(a.AggregateID)
 	return a.AggregateID == "" || returned == trim(aggregateID) || returned == trim(spreadsheet.CSVText(aggregateID))
 }

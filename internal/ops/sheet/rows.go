@@ -8,8 +8,8 @@ import (
 	"fmt"
 	"io"
 	"slices"
-	"strings"
 
+	"github.com/ebbline/ebb/internal/parse/pasted"
 	"github.com/ebbline/ebb/internal/parse/spreadsheet"
 	"github.com/ebbline/ebb/internal/parse/userfile"
 	"github.com/ebbline/ebb/internal/wording"
@@ -40,7 +40,7 @@ func (r row) mistakes(reasons []string) []Mistake {
 	return mistakes
 }
 
-// readRows returns the rows of a file that are not blank. Their cells have no surrounding space.
+// readRows returns the rows of a file that are not blank. Their cells have no surrounding space or invisible characters.
 func readRows(r io.Reader) ([]row, error) {
 	file := bufio.NewReader(r)
 	if spreadsheet.IsArchive(file) {
@@ -53,7 +53,7 @@ func readRows(r io.Reader) ([]row, error) {
 func appendRow(rows []row, r row) ([]row, error) {
 	size := 0
 	for i, cell := range r.cells {
-		r.cells[i] = strings.TrimSpace(cell)
+		r.cells[i] = pasted.TrimToEmpty(cell)
 		size += len(r.cells[i])
 	}
 	switch {

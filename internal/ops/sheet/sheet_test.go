@@ -46,6 +46,7 @@ func TestRead_AcceptsWhatSpreadsheetsSave(t *testing.T) {
 		"byte order mark": "\ufeff\"question\",answer,response\r\nq1,Happened,\"{\"\"id\"\":9007199254740993}\"\r\nq2,,\r\n",
 		"semicolons":      "question;amount;answer;response\nq1;12,5;happened ;\"{\"\"id\"\":9007199254740993}\"\nq2;7;;",
 		"tabs":            "response\tanswer\tsent_from\tquestion\n\"{\"\"id\"\":9007199254740993}\"\thappened\t1/3/27 5:00\tq1\n\t\t\tq2\n",
+		"invisible marks": "question,answer,response\n\u200bq1,happened\u200e,\"{\"\"id\"\":9007199254740993}\"\nq2,\u200b,\n\u200b, ,\n",
 		"capitals":        "Question,ANSWER,Response\nq1,happened,\"{\"\"id\"\":9007199254740993}\"\nq2,,\n",
 		"CR":              "question,answer,response\rq1,happened,\"{\"\"id\"\":9007199254740993}\"\rq2,,\r",
 		"blank first row": "\nquestion;answer;response\nq1;happened;\"{\"\"id\"\":9007199254740993}\"\nq2;;\n",
