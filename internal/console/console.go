@@ -7,8 +7,6 @@ import (
 	"html/template"
 	"net/http"
 
-	"golang.org/x/sync/singleflight"
-
 	"github.com/ebbline/ebb/internal/ops/bulk"
 	"github.com/ebbline/ebb/internal/ops/health"
 	"github.com/ebbline/ebb/internal/ops/inspect"
@@ -39,8 +37,6 @@ type Console struct {
 	querier   *outcomes.Querier
 
 	sharedChecks *sharedChecks
-	// deadLetterPlans has the plans for dead letters that are being executed.
-	deadLetterPlans singleflight.Group
 }
 
 // New checks the configuration and returns a Console that handles all paths.

@@ -16,17 +16,14 @@ import (
 
 // resolveDeadLetters retries or dismisses dead letters, depending on the last path element.
 //
-// A double click abandons the first request and sends a second. The first execution therefore outlives its
-// request, and the second request waits for it.
+// A double click abandons the first request and sends a second. The first execution outlives its request, and both lead
+// to the same report.
 func (c *Console) resolveDeadLetters(r *http.Request, in planInput, by sagastore.Action) (actionResult, error) {
-	action := deadLetterAction(r)
-	records, err, _ := c.deadLetterPlans.Do(string(action)+" "+in.Plan, func() (any, error) {
-		return c.deadLetterResolver().Execute(context.WithoutCancel(r.Context()), action, in.Plan, by)
-	})
+	records, err := c.deadLetterResolver().Execute(context.WithoutCancel(r.Context()), deadLetterAction(r), in.Plan, by)
 	if err != nil {
 		return actionResult{}, err
 	}
-	return actionResult{Result: bulk.CountResults(records.([]bulk.RecordResult)), Page: deadLetterResultPath(in.Plan)}, nil
+	return actionResult{Result: bulk.CountResults(records), Page: deadLetterResultPath(in.Plan)}, nil
 }
 
 func deadLetterResultPath(plan string) string { return "/deadletters/results/" + plan }

@@ -53,11 +53,12 @@ var manySagas = map[string]string{
 		CASE WHEN bench.rejected(i) THEN bench.at(i) END, CASE WHEN bench.finished(i) THEN bench.at(i) + i %% 900 * interval '1 ms' END
 	FROM generate_series(1, %[1]d::bigint) i`,
 	"ebb.steps": `INSERT INTO ebb.steps (saga_id, destination, direction, plan_position, spec_version,
-		state, outage, failure_status, effect_remains, next_attempt_at, created_at, updated_at)
+		state, outage, failure_status, effect_remains, next_attempt_at, created_at, updated_at, seq)
 	SELECT bench.nth(i), 'billing', 'do', 0, 1,
 		CASE WHEN bench.rejected(i) THEN 'REJECTED' WHEN bench.finished(i) THEN 'SUCCEEDED' WHEN bench.parked(i) THEN 'PARKED' ELSE 'READY' END,
 		bench.retrying(i), CASE WHEN bench.retrying(i) THEN 503 WHEN bench.parked(i) THEN 422 WHEN bench.rejected(i) THEN 402 ELSE 0 END,
-		bench.rejected(i) AND i %% 50000 = 0, now(), bench.at(i), bench.at(i)
+		bench.rejected(i) AND i %% 50000 = 0, now(), bench.at(i), bench.at(i),
+		(bench.finished(i) AND NOT bench.rejected(i))::int -- as in real data, where every success has a position
 	FROM generate_series(1, %[1]d::bigint) i`,
 }
 
@@ -82,7 +83,8 @@ const setOutage = `WITH affected AS (
 	UPDATE ebb.sagas SET state = CASE WHEN $2 THEN 'RUNNING' ELSE 'COMPLETED' END
 	WHERE cause = '' AND id IN (SELECT id FROM ebb.events ORDER BY created_at DESC LIMIT $1) RETURNING id
 )
-UPDATE ebb.steps SET state = CASE WHEN $2 THEN 'READY' ELSE 'SUCCEEDED' END, outage = $2, failure_status = CASE WHEN $2 THEN 503 ELSE 0 END
+UPDATE ebb.steps SET state = CASE WHEN $2 THEN 'READY' ELSE 'SUCCEEDED' END, outage = $2, failure_status = CASE WHEN $2 THEN 503 ELSE 0 END,
+	seq = CASE WHEN $2 THEN 0 ELSE 1 END
 WHERE saga_id IN (TABLE affected)`
 
 // benchSize returns the number of sagas.
@@ -148,19 +150,64 @@ func servicePool(b *testing.B, dsn string) *pgxpool.Pool {
 	return pool
 }
 
-// BenchmarkManySagas measures on-call queries against ten million sagas, of which 1,000 are unfinished, and
-// again during an outage that has delayed 50,000 more. EBB_TEST_BENCH_SAGAS overrides the first number.
-// EBB_TEST_BENCH_DATA names a directory that keeps the database for the next run.
-func BenchmarkManySagas(b *testing.B) {
-	n := benchSize(b)
-	pool := servicePool(b, startBenchServer(b, n))
+// openBookings registers the source of the bookings.
+func openBookings(b *testing.B, pool *pgxpool.Pool) inspect.StatusConfig {
+	b.Helper()
 	sagas, err := sagastore.Open(sagastore.Config{Env: testkit.Env(pool), Encoder: encoder{}})
 	require.NoError(b, err)
 	spec, err := sources.Parse("booking.yaml", []byte("aggregate: booking\ntopic: "+bookingTopic+"\n"+guestFacts))
 	require.NoError(b, err)
 	_, err = sagas.Registry.RegisterSource(b.Context(), spec)
 	require.NoError(b, err)
-	status := inspect.StatusConfig{Env: testkit.Env(pool), Store: sagas}
+	return inspect.StatusConfig{Env: testkit.Env(pool), Store: sagas}
+}
+
+// BenchmarkManyDeadLetters measures an order's page and the list beside 100,000 open dead letters of other orders.
+func BenchmarkManyDeadLetters(b *testing.B) {
+	pool := servicePool(b, startBenchServer(b, 2000))
+	handler := newConsole(b, console.Config{StatusConfig: openBookings(b, pool)})
+	_, err := pool.Exec(b.Context(), `INSERT INTO ebb.dead_letters (topic, partition, record_offset, reason, key, headers, value)
+		SELECT $1, 0, i, 'no header id', convert_to('other-' || i, 'UTF8'), '[]', '{}' FROM generate_series(1, 100000) i`, bookingTopic)
+	require.NoError(b, err)
+	_, err = pool.Exec(b.Context(), "VACUUM ANALYZE ebb.dead_letters")
+	require.NoError(b, err)
+	viewer := signin.WithUser(b.Context(), signin.User{Role: signin.Viewer})
+	for name, path := range map[string]string{"order": "/aggregates/booking/1501", "list": "/aggregates?source=booking"} {
+		b.Run(name, func(b *testing.B) {
+			for b.Loop() {
+				w := httptest.NewRecorder()
+				handler.ServeHTTP(w, httptest.NewRequestWithContext(viewer, http.MethodGet, path, nil))
+				require.Equal(b, http.StatusOK, w.Code)
+			}
+		})
+	}
+}
+
+// BenchmarkCancelPreview measures the preview of a cancel for the bookings of a day and of ten days, out of 30,000.
+func BenchmarkCancelPreview(b *testing.B) {
+	pool := servicePool(b, startBenchServer(b, 30_000))
+	handler := newConsole(b, console.Config{StatusConfig: openBookings(b, pool)})
+	operator := signin.WithUser(b.Context(), signin.User{Role: signin.Operator})
+	for _, since := range []string{"1d", "10d"} {
+		b.Run(since, func(b *testing.B) {
+			for b.Loop() {
+				w := httptest.NewRecorder()
+				path := "/api/plan?action=cancel&source=booking&since=" + since
+				handler.ServeHTTP(w, httptest.NewRequestWithContext(operator, http.MethodGet, path, nil))
+				require.Equal(b, http.StatusOK, w.Code)
+				require.Regexp(b, `Cancel [\d,]{3,} bookings`, w.Body.String())
+			}
+		})
+	}
+}
+
+// BenchmarkManySagas measures on-call queries against ten million sagas, of which 1,000 are unfinished, and
+// again during an outage that has delayed 50,000 more. EBB_TEST_BENCH_SAGAS overrides the first number.
+// EBB_TEST_BENCH_DATA names a directory that keeps the database for the next run.
+func BenchmarkManySagas(b *testing.B) {
+	n := benchSize(b)
+	pool := servicePool(b, startBenchServer(b, n))
+	status := openBookings(b, pool)
 	for _, period := range []string{"steady", "outage"} {
 		b.Run(period, func(b *testing.B) {
 			_, err := pool.Exec(b.Context(), setOutage, min(50_000, n/10), period == "outage")

@@ -7,9 +7,12 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
+	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/ebbline/ebb/internal/saga"
+	"github.com/ebbline/ebb/internal/store/inbox"
 	"github.com/ebbline/ebb/schemas"
+	"github.com/ebbline/ebb/test/testkit/storetest"
 )
 
 // addDeadLetter stores a record of a source's topic as a dead letter, and returns the ID.
@@ -68,7 +71,21 @@ func TestUndelivered_FindsTheOrderByTheMappedKey(t *testing.T) {
 	b.addSource("trip", guestFacts+"fields: {key: $.trip}\n")
 	b.consume("trip/7", 1, `{}`, saga.OutcomeSucceeded)
 	b.consume("trip/8", 1, `{}`, saga.OutcomeSucceeded)
-	b.addDeadLetter("trip", "8", "changed", `{"trip":"7"}`)
+	set, err := b.sagas.Registry.Sources(t.Context())
+	require.NoError(t, err)
+	source := set.Get("trip")
+	topic := source.Topic(b.console.Namespace)
+	_, err = b.pool.Exec(t.Context(), `INSERT INTO ebb.dead_letters (topic, partition, record_offset, reason, headers, value)
+		SELECT $1, 1, n, 'it has no event ID', '[]', '{}' FROM generate_series(1, 2000) n`, topic)
+	require.NoError(t, err)
+	withoutID := &kgo.Record{
+		Topic: topic, Key: []byte("8"), Value: []byte(`{"trip":"7"}`),
+		Headers: []kgo.RecordHeader{{Key: schemas.HeaderEventType, Value: []byte("changed")}},
+	}
+	records, err := inbox.NewMapping(b.console.Namespace, source.Spec, schemas.NewCodec(nil)).Records(t.Context(), []*kgo.Record{withoutID})
+	require.NoError(t, err)
+	require.NotNil(t, records[0].DeadLetter)
+	storetest.SaveDeadLetter(t, b.sagas, records[0].Position, records[0].DeadLetter)
 	require.Contains(t, b.search("trip/7").Why, "Its changed event is dead letter")
 	require.NotContains(t, b.search("trip/8").Why, "dead letter")
 }

@@ -158,7 +158,7 @@ func (r DeadLetterResolver) Preview(ctx context.Context, action Action, l inspec
 	if err := plan.save(ctx, r.Pool, ids); err != nil {
 		return plan, err
 	}
-	return plan, savePreview(ctx, r.Pool, plan, l)
+	return plan, saveRecords(ctx, r.Pool, plan, l)
 }
 
 // plannedIDs returns the IDs of the records that are not skipped. Those of an aggregate are adjacent and keep their order.
@@ -177,15 +177,15 @@ func plannedIDs(records []RecordResult) (ids []int64) {
 }
 
 // Execute retries or dismisses the dead letters of a saved plan. It skips those that are no longer
-// open, so it is safe to repeat after a crash. Once it has finished, a repeat only returns the same
-// results. Its errors are those of Start.
+// open, so it is safe to repeat after a crash, or concurrently. Once it has finished, a repeat only returns
+// the same results. Its errors are those of Start.
 func (r DeadLetterResolver) Execute(ctx context.Context, action Action, plan string, by sagastore.Action) ([]RecordResult, error) {
-	earlier, err := loadAttachment(ctx, r.Pool, plan, resultAttachment)
-	if err != nil && !errors.Is(err, ErrNoPlan) {
+	saved, err := loadRecords(ctx, r.Pool, plan)
+	if err != nil {
 		return nil, err
 	}
-	if earlier.Action == action {
-		return earlier.Executed, nil
+	if saved.reportedAt != nil && saved.action == action {
+		return saved.executed(), nil
 	}
 	target, err := r.Target(ctx, action)
 	if err != nil {
@@ -199,7 +199,7 @@ func (r DeadLetterResolver) Execute(ctx context.Context, action Action, plan str
 	if err != nil {
 		return results, err
 	}
-	return results, saveResult(ctx, r.Pool, plan, action, results)
+	return results, saved.finish(ctx, r.Pool, plan, results)
 }
 
 // deadLetterJob is one preview or execution of RetryDeadLetters or Dismiss.

@@ -8,11 +8,13 @@ import (
 
 func TestReportRecord_FollowsThePresentState(t *testing.T) {
 	t.Parallel()
-	retried := RecordResult{Action: "retry", Result: "billing"}
-	skipped := RecordResult{Action: string(Skip), Result: "still unreadable"}
+	retried := savedRecord{Action: "retry", Result: "billing"}
+	overlapped := savedRecord{Action: "retry", Result: "billing", Refusal: "already retried or dismissed"}
+	refused := savedRecord{Action: "retry", Result: "billing", Refusal: "too old"}
+	skipped := savedRecord{Action: string(Skip), Result: "still unreadable"}
 	for _, c := range []struct {
 		name   string
-		record RecordResult
+		record savedRecord
 		state  deadLetterState
 		fate   Fate
 		detail string
@@ -21,11 +23,13 @@ func TestReportRecord_FollowsThePresentState(t *testing.T) {
 		{"skipped", skipped, deadLetterState{reason: "no key"}, FateFailed, "still unreadable"},
 		{"retried by a colleague", skipped, deadLetterState{resolution: "retried"}, FateDelivered, ""},
 		{"dismissed by a colleague", skipped, deadLetterState{resolution: "dismissed"}, FateDismissed, ""},
+		{"retried by the other half of a double click", overlapped, deadLetterState{resolution: "retried"}, FateDelivered, "recipients: billing"},
+		{"refused since the preview", refused, deadLetterState{reason: "no key"}, FateFailed, "too old"},
 		{"erased", retried, deadLetterState{resolution: "erased"}, FateClosed, "erased"},
 		{"the webhook is down", retried, deadLetterState{reason: "status 503", delayed: true}, FateDelayed, "status 503"},
 		{"the webhook has refused", retried, deadLetterState{reason: "status 400"}, FateFailed, "status 400"},
 		{"the webhook has accepted", retried, deadLetterState{}, FateDelivered, "recipients: billing"},
-		{"dismissed and deleted", RecordResult{Action: string(Dismiss)}, deadLetterState{}, FateDismissed, ""},
+		{"dismissed and deleted", savedRecord{Action: string(Dismiss)}, deadLetterState{}, FateDismissed, ""},
 	} {
 		exists := c.state != deadLetterState{}
 		assert.Equal(t, ReportedRecord{Fate: c.fate, Detail: c.detail, Deleted: !exists}, reportRecord(c.record, c.state, exists), c.name)

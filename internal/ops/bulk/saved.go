@@ -57,12 +57,13 @@ type planItem struct {
 	AggregateID   string `json:"aggregate_id"`
 }
 
-// save stores the plan with a non-nil slice of items, and sets its ID.
+// save stores the plan with a non-nil slice of items, and sets its ID. It deletes the expired plans, but leaves
+// those that have a report to retention.
 func (h *Header) save(ctx context.Context, pool *pgxpool.Pool, items any) error {
 	encoded, err := json.Marshal(items)
 	if err == nil {
 		err = pool.QueryRow(ctx, `WITH expired AS (
-	DELETE FROM ebb.plans WHERE created_at < statement_timestamp() - $7::interval AND action <> '`+resultAttachment+`'
+	DELETE FROM ebb.plans WHERE created_at < statement_timestamp() - $7::interval AND reported_at IS NULL
 )
 INSERT INTO ebb.plans (action, target, selection, summary, rate, items) VALUES ($1, $2, $3, $4, $5, $6::text::json) RETURNING id::text`,
 			h.Action, h.target, h.Selection, h.Summary, h.rate, string(encoded), planTTL).Scan(&h.ID)

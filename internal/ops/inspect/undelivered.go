@@ -2,6 +2,7 @@ package inspect
 
 import (
 	"context"
+	"crypto/sha256"
 	"fmt"
 	"slices"
 	"strings"
@@ -10,7 +11,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/ebbline/ebb/internal/ops/explain"
-	"github.com/ebbline/ebb/internal/sources"
 	"github.com/ebbline/ebb/internal/store/inbox"
 	"github.com/ebbline/ebb/internal/store/sagastore"
 	"github.com/ebbline/ebb/internal/wording"
@@ -28,17 +28,16 @@ func (u undelivered) headline() wording.Headline {
 	return explain.UndeliveredHeadline(u.ID, u.Code, u.eventType, u.cancels)
 }
 
-// maxIdentified is the number of a source's dead letters that are parsed to find their aggregates, besides those whose
-// record key matches.
-const maxIdentified = 1000
-
-// undeliveredSQL selects the open dead letters that may belong to the aggregates @ids of a source. A stream makes the
-// aggregate's ID the record key, but a service that writes to a topic itself need not.
-const undeliveredSQL = `SELECT ` + deadLetterColumns + `, headers, value FROM ` + sagastore.DeadLettersSQL + `
-WHERE resolution = '' AND CASE
-	WHEN held_source || cancel_source <> '' THEN held_source || cancel_source = @source AND key = ANY (@ids)
-	ELSE topic = @topic AND (key = ANY (@ids) OR NOT @streamed)
-END ORDER BY key = ANY (@ids) DESC NULLS LAST, id LIMIT @limit`
+// undeliveredSQL selects the open dead letters of the aggregates @ids of a source, each with its aggregate's ID. @digests has
+// their SHA-256, for the index dead_letters_open.
+const undeliveredSQL = `SELECT ` + deadLetterColumns + `, headers, value, aggregate_id FROM (
+	SELECT id, coalesce(aggregate_id, key) AS aggregate_id FROM ebb.dead_letters
+	WHERE resolution = '' AND sha256(coalesce(aggregate_id, key)) = ANY (@digests)
+		AND (cancel_source = @source OR cancel_source = '' AND topic = @topic)
+	UNION ALL
+	SELECT id, convert_to(aggregate_id, 'UTF8') FROM ebb.held_events
+	WHERE resolution = '' AND aggregate_type = @source AND aggregate_id = ANY (@ids)
+) AS found JOIN ` + sagastore.DeadLettersSQL + ` USING (id) ORDER BY id`
 
 // findUndelivered returns the most important undelivered event of each aggregate that has one. That is its first
 // cancel, or else its first event.
@@ -47,22 +46,27 @@ func findUndelivered(ctx context.Context, cfg StatusConfig, keys []sagastore.Key
 	if err != nil {
 		return nil, err
 	}
-	ids := map[string][][]byte{}
+	ids := map[string][]string{}
+	digests := map[string][][]byte{}
 	for _, key := range keys {
-		ids[key.Type] = append(ids[key.Type], []byte(key.ID))
+		digest := sha256.Sum256([]byte(key.ID))
+		ids[key.Type] = append(ids[key.Type], key.ID)
+		digests[key.Type] = append(digests[key.Type], digest[:])
 	}
 	found := map[sagastore.Key]undelivered{}
 	for name := range ids {
 		source := set.Get(name)
-		args := pgx.NamedArgs{
-			"source": name, "ids": ids[name], "topic": source.Topic(cfg.Namespace), "streamed": source.Outbox != nil,
-			"limit": len(ids[name]) + maxIdentified,
-		}
+		mapping := inbox.NewMapping(cfg.Namespace, source.Spec, schemas.NewCodec(nil))
+		args := pgx.NamedArgs{"source": name, "topic": source.Topic(cfg.Namespace), "ids": ids[name], "digests": digests[name]}
 		var letter DeadLetter
-		var headers, value []byte
+		var headers, value, id []byte
 		rows, _ := cfg.Pool.Query(ctx, undeliveredSQL, args) // ForEachRow returns the error
-		_, err := pgx.ForEachRow(rows, append(letter.columns(), &headers, &value), func() error {
-			key, event := identifyDeadLetter(ctx, cfg, source, letter, headers, value)
+		_, err := pgx.ForEachRow(rows, append(letter.columns(), &headers, &value, &id), func() error {
+			key := sagastore.Key{Type: name, ID: string(id)}
+			event, belongs := identifyDeadLetter(ctx, mapping, key, letter, headers, value)
+			if !belongs {
+				return nil
+			}
 			if earlier, known := found[key]; !known || event.cancels && !earlier.cancels {
 				found[key] = event
 			}
@@ -75,32 +79,28 @@ func findUndelivered(ctx context.Context, cfg StatusConfig, keys []sagastore.Key
 	return found, nil
 }
 
-// identifyDeadLetter returns the aggregate and the event of a dead letter, as far as its record can be read. The record key
-// stands in for an ID that cannot. The aggregate is zero if the record belongs to another source.
+// identifyDeadLetter returns the event of a dead letter, as far as its record can be read. belongs is false if the record
+// names an aggregate other than key.
 func identifyDeadLetter(
-	ctx context.Context, cfg StatusConfig, source *sources.Version, letter DeadLetter, headers, value []byte,
-) (sagastore.Key, undelivered) {
-	key := sagastore.Key{Type: source.Aggregate, ID: string(letter.Key)}
-	event := undelivered{DeadLetter: letter, cancels: letter.CancelSource != ""}
+	ctx context.Context, mapping inbox.Mapping, key sagastore.Key, letter DeadLetter, headers, value []byte,
+) (event undelivered, belongs bool) {
+	event = undelivered{DeadLetter: letter, cancels: letter.CancelSource != ""}
 	if letter.CancelSource != "" || letter.HeldSource != "" { // these have no record
-		return key, event
+		return event, true
 	}
 	record := &kgo.Record{Topic: letter.Topic, Key: letter.Key, Value: value}
 	record.Headers, _ = sagastore.DecodeHeaders(headers) // the key and the value may suffice
-	mapping := inbox.NewMapping(cfg.Namespace, source.Spec, schemas.NewCodec(nil))
-	if meta, err := mapping.Identify(ctx, record); err == nil && meta.Key != "" {
-		key.ID = meta.Key
+	if meta, err := mapping.Identify(ctx, record); err == nil && meta.Key != "" && meta.Key != key.ID {
+		return event, false
 	}
 	label, _ := mapping.Label(ctx, record) // nil if it needs the schema registry
 	if label == nil {
-		return key, event
+		return event, true
 	}
-	if label.Aggregate != "" && !source.Owns(label.Aggregate) {
-		return sagastore.Key{}, event
-	}
+	source := mapping.Source()
 	event.eventType = label.Type
 	event.cancels = slices.Contains(source.CanceledBy, label.Type)
-	return key, event
+	return event, label.Aggregate == "" || source.Owns(label.Aggregate)
 }
 
 // addUndelivered leads the explanation to the aggregate's undelivered event, if it has one. That becomes the headline,

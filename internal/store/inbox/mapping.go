@@ -173,6 +173,15 @@ func (m Mapping) Identify(ctx context.Context, r *kgo.Record) (Meta, error) {
 	return Meta{ID: id, PublishedID: published, Key: key}, nil
 }
 
+// deadLetter is like the function [DeadLetter], but also names the record's aggregate if it can be read.
+func (m Mapping) deadLetter(ctx context.Context, r *kgo.Record, reason string) *sagastore.DeadLetter {
+	letter := DeadLetter(r, reason)
+	if meta, err := m.Identify(ctx, r); err == nil {
+		letter.AggregateID = meta.Key
+	}
+	return letter
+}
+
 // optional returns a printable field, or "" if it is missing or invalid.
 func (p *parser) optional(ctx context.Context, f sources.Field) (string, error) {
 	if f.IsZero() {
@@ -215,7 +224,7 @@ func (m Mapping) labeled(ctx context.Context, records []*kgo.Record, wanted func
 	out, err := m.records(ctx, records, func(i int) bool { return wanted(labels[i]) })
 	for i := range out {
 		out[i].Label = labels[i]
-		out[i].Reject = func(reason string) *sagastore.DeadLetter { return DeadLetter(records[i], reason) }
+		out[i].Reject = func(reason string) *sagastore.DeadLetter { return m.deadLetter(ctx, records[i], reason) }
 	}
 	return out, err
 }
@@ -234,7 +243,7 @@ func (m Mapping) records(ctx context.Context, records []*kgo.Record, wanted func
 		case errors.Is(err, ErrNoEvent):
 			out[i].Skip = true
 		case invalid:
-			out[i].DeadLetter = DeadLetter(r, string(reason))
+			out[i].DeadLetter = m.deadLetter(ctx, r, string(reason))
 			out[i].Label, err = m.Label(ctx, r)
 			if err != nil {
 				return nil, err
@@ -243,7 +252,7 @@ func (m Mapping) records(ctx context.Context, records []*kgo.Record, wanted func
 			return nil, err
 		default:
 			out[i].Event = event
-			out[i].Reject = func(reason string) *sagastore.DeadLetter { return DeadLetter(r, reason) }
+			out[i].Reject = func(reason string) *sagastore.DeadLetter { return m.deadLetter(ctx, r, reason) }
 			event.BodyOmitted = m.NeedsBody != nil && !m.NeedsBody(event)
 			if !event.BodyOmitted {
 				events = append(events, event)

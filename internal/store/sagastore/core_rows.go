@@ -25,6 +25,8 @@ type rows struct {
 
 	// undoSeqs holds the value of undo_seq for each row of sagaUpdate, which ebb.saga_row lacks.
 	undoSeqs []int64
+	// deadLetterAggregates holds the value of aggregate_id for each row of deadLetters, which ebb.new_dead_letter lacks.
+	deadLetterAggregates []string
 
 	// restored is set by a recovery, which does not know when a saga reached its outcome, and may copy encrypted bodies.
 	restored bool
@@ -124,10 +126,11 @@ ON CONFLICT (consumer_group, topic, partition) DO UPDATE
 
 	insertDeadLetters = `INSERT INTO ebb.dead_letters
 	(topic, partition, record_offset, reason, key, headers, value, record_time, topic_id, webhook, code,
-		source, aggregate_value, event_type, retry_at)
+		source, aggregate_value, event_type, retry_at, aggregate_id)
 SELECT topic, partition, record_offset, reason, key, headers, value, record_time, topic_id, webhook, code,
-	source, aggregate_value, event_type, clock_timestamp() + retry_after_us * interval '1 microsecond'
-FROM unnest($1::ebb.new_dead_letter[])
+	source, aggregate_value, event_type, clock_timestamp() + retry_after_us * interval '1 microsecond',
+	convert_to(nullif(($2::text[])[ordinality], ''), 'UTF8')
+FROM unnest($1::ebb.new_dead_letter[]) WITH ORDINALITY
 ON CONFLICT DO NOTHING`
 
 	upsertCancelMarkers = `INSERT INTO ebb.cancel_markers AS d (aggregate_type, aggregate_id, version, cancel_event, reason)
@@ -179,6 +182,8 @@ func (r *rows) queue(b *pgx.Batch) {
 		case w.rows.n == 0:
 		case w.rows == &r.sagaUpdate:
 			b.Queue(w.sql, w.rows, r.restored, r.undoSeqs)
+		case w.rows == &r.deadLetters:
+			b.Queue(w.sql, w.rows, r.deadLetterAggregates)
 		default:
 			b.Queue(w.sql, w.rows)
 		}

@@ -27,6 +27,8 @@ type DeadLetter struct {
 	Headers []kgo.RecordHeader
 	Value   []byte
 	Time    time.Time // record timestamp, or zero
+	// AggregateID is the ID of the record's aggregate as its source maps it, or "" if that is unknown.
+	AggregateID string
 	// Webhook is the source whose webhook retries the record, or "". See [DelayedOutcome].
 	Webhook string
 	// RetryAfter is the minimum wait before the webhook's next attempt.
@@ -117,6 +119,7 @@ func (r *rows) deadLetter(p Position, topicID [16]byte, d *DeadLetter) {
 	w.text(d.source)
 	w.text(d.name.Aggregate)
 	w.text(d.name.Type)
+	r.deadLetterAggregates = append(r.deadLetterAggregates, d.AggregateID)
 }
 
 // encodeHeaders encodes headers as JSON. It preserves order, duplicates and arbitrary bytes, which

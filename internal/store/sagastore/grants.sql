@@ -75,7 +75,7 @@ BEGIN
 		(engine,   'SELECT ON ebb.condition_choices'),
 		(console,  'INSERT ON ebb.condition_choices'),
 		(console,  'SELECT, INSERT, DELETE ON ebb.plans, ebb.revoked_sessions'),
-		(console,  'UPDATE (executed) ON ebb.plans'),
+		(console,  'UPDATE (executed, filter_digest, records, reported_at) ON ebb.plans'),
 		(console,  'SELECT ON ebb.apply_problems, ebb.audits, ebb.consumer_lag')
 	) AS list (roles, granted) ON rolname = ANY (roles) LOOP
 		EXECUTE format('GRANT %s TO %I', privilege, role_name);

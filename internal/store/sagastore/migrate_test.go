@@ -123,9 +123,9 @@ func TestMigrate_LetsServicesOf78b57ce7Run(t *testing.T) {
 	t.Parallel()
 	dsn, pool := olderDatabase(t, as78b57ce7+insertHeartbeat)
 	service := connectAsService(t, dsn)
-	// Adding a column to ebb.steps does wait for that table.
+	// Adding columns to ebb.steps and ebb.dead_letters does wait for those tables.
 	_, err := service.Exec(t.Context(), `SET idle_in_transaction_session_timeout = 0;
-		BEGIN; LOCK ebb.apply_problems, ebb.dead_letters, ebb.held_events, ebb.operator_actions IN ROW EXCLUSIVE MODE`)
+		BEGIN; LOCK ebb.apply_problems, ebb.held_events, ebb.operator_actions IN ROW EXCLUSIVE MODE`)
 	require.NoError(t, err)
 
 	require.NoError(t, sagastore.Migrate(testkit.Context(t), dsn), "it must not wait for the service's transaction")

@@ -44,6 +44,8 @@ func LockAggregate(ctx context.Context, tx pgx.Tx, k Key) error {
 // the aggregate's lock and have checked that its sagas have finished.
 func QueueErase(b *pgx.Batch, e Erasure) {
 	b.Queue(eraseCopiesSQL, e.Type, e.ID, e.Events)
+	b.Queue(`DELETE FROM ebb.plans
+		WHERE records @> jsonb_build_array(jsonb_build_object('aggregate_type', $1::text, 'aggregate_id', $2::text))`, e.Type, e.ID)
 	b.Queue(eraseInPlaceSQL, e.Type, e.ID, e.Events, e.At, keptCodes)
 }
 
@@ -60,11 +62,13 @@ func QueueErasureAudit(b *pgx.Batch, e Erasure, by Action) {
 // ErasedDeadLetter is the resolution of a dead letter whose content was erased.
 const ErasedDeadLetter = "erased"
 
-// QueueEraseDeadLetters queues the removal of the dead letters' content, which also closes them.
-// The remaining digest keeps a redelivered record from being stored again.
+// QueueEraseDeadLetters queues the removal of the dead letters' content, which also closes them, and of the plans that
+// describe them. The remaining digest keeps a redelivered record from being stored again.
 func QueueEraseDeadLetters(b *pgx.Batch, ids []int64) {
-	b.Queue(`UPDATE ebb.dead_letters SET resolution = $2, key = NULL, headers = '[]', value = NULL,
+	b.Queue(`UPDATE ebb.dead_letters SET resolution = $2, key = NULL, aggregate_id = NULL, headers = '[]', value = NULL,
 		digest = coalesce(digest, sha256(headers || coalesce(key, '') || coalesce(value, ''))) WHERE id = ANY ($1)`, ids, ErasedDeadLetter)
+	b.Queue(`DELETE FROM ebb.plans p USING unnest($1::bigint[]) AS erased (id)
+		WHERE p.records @> jsonb_build_array(jsonb_build_object('id', erased.id))`, ids)
 }
 
 // CustomerLabel precedes the customer ID in the stored selection of a bulk operation.
