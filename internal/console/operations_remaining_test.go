@@ -36,6 +36,8 @@ func TestOperation_KeepsWhatAStoppedCancelHasLeft(t *testing.T) {
 	var entries int
 	require.NoError(t, b.pool.QueryRow(t.Context(), "SELECT count(*) FROM ebb.operator_actions WHERE action = 'accept loss'").Scan(&entries))
 	require.Equal(t, 1, entries)
+	require.Equal(t, []string{"operator-1 Accept loss and keep the rest of operation Operation 1 the concert takes place"},
+		b.auditRows("/audit?action=keep"))
 	page = b.get(path).text
 	require.Contains(t, page, "has kept the remaining bookings")
 	require.NotContains(t, page, `id="keep"`)

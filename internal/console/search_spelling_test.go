@@ -7,6 +7,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/ebbline/ebb/internal/saga"
+	"github.com/ebbline/ebb/internal/store/sagastore"
 )
 
 // withSpellings returns a console whose trips have IDs and customers that are easily mistaken for each other.
@@ -17,6 +18,7 @@ func withSpellings(t *testing.T) fixture {
 	for _, trip := range []struct{ id, body string }{
 		{"100", `{"guest":"Ann@Shop.example","code":"Ref-Q"}`}, {"7", `{"guest":"bob"}`}, {"#7", `{"guest":" bob"}`},
 		{" 7", `{"guest":"Eve"}`}, {"Ord-A", `{"guest":"eve"}`}, {"ord-b", `{}`}, {"xy", `{}`}, {"XY", `{}`},
+		{"#77", `{"guest":"Müller"}`}, {"#K8", `{"guest":"Özil","code":"ÄB-1"}`}, {"Köln-1", `{}`},
 	} {
 		b.consume("trip/"+trip.id, 1, trip.body, saga.OutcomeSucceeded)
 	}
@@ -31,6 +33,8 @@ func TestSearch_IgnoresSpacesHashAndCase(t *testing.T) {
 		"7": {"7"}, "#7": {"#7"}, " #7 ": {"#7"}, " 7": {" 7"}, "7 ": {"7"},
 		"ord-a": {"Ord-A"}, "#ORD-A": {"Ord-A"}, "trip/ORD-B": {"ord-b"}, "xy": {"xy"}, "XY": {"XY"}, "Xy": {"XY", "xy"},
 		"ann@shop.EXAMPLE\u00a0": {"100"}, "BOB": {"7"}, "eve": {" 7", "Ord-A"}, "ref-q": {"100"},
+		"77": {"#77"}, "trip/77": {"#77"}, "k8": {"#K8"},
+		"MÜLLER": {"#77"}, "özil": {"#K8"}, "äb-1": {"#K8"}, "KÖLN-1": {"Köln-1"},
 		"#": nil, "\u00a0": nil, "#101": nil,
 	} {
 		var got []string
@@ -68,4 +72,15 @@ func TestFilters_IgnoreOnlySpaces(t *testing.T) {
 		require.Contains(t, preview, "/aggregates/trip/"+url.PathEscape(test.want)+`"`, query)
 	}
 	require.Contains(t, b.get("/aggregates?customer=EVE").text, "Case matters")
+}
+
+func TestAudit_FindsATargetAsSearchDoes(t *testing.T) {
+	t.Parallel()
+	b := withSpellings(t)
+	for _, id := range []string{"Ord-A", "7", "#7", "#77"} {
+		require.NoError(t, sagastore.RecordAction(t.Context(), b.pool, "cancel", "trip "+id, sagastore.Action{Who: "kim", Reason: "asked"}))
+	}
+	for target, want := range map[string]string{"#ORD-A": "Ord-A", "trip/ord-a": "Ord-A", "7": "7", "#7": "#7", "77": "#77"} {
+		require.Equal(t, []string{"kim Cancel trip/" + want + " asked"}, b.auditRows("/audit?target="+url.QueryEscape(target)), target)
+	}
 }

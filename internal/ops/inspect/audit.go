@@ -38,8 +38,8 @@ type AuditFilter struct {
 	// Who and Action are case-insensitive substrings. See also AuditActions.
 	Who    string `json:"who"`
 	Action string `json:"action"`
-	// Target is an aggregate as TYPE/ID or as a bare ID, which also matches the operations that included it.
-	// It also matches whole words in an action or its target, such as a destination or "operation 3".
+	// Target is an aggregate as TYPE/ID or as a bare ID, in any spelling that [Why] finds. It matches the operations that
+	// included the aggregate, and whole words in an action or its target, such as a destination or "operation 3".
 	Target string `json:"target"`
 	// Since is inclusive, and Until is exclusive.
 	Since time.Time `json:"since"`
@@ -92,7 +92,7 @@ const hasTarget = `(strpos(
 	OR -id IN (SELECT operation FROM ebb.operation_items WHERE ` + isTargetAggregate + `))`
 
 const (
-	isTargetAggregate = "aggregate_type = ANY (@types) AND aggregate_id = @aggregate"
+	isTargetAggregate = "aggregate_type = ANY (@types) AND aggregate_id = ANY (@aggregates)"
 	customerLabel     = " for" + sagastore.CustomerLabel
 )
 
@@ -123,13 +123,21 @@ func Audit(ctx context.Context, cfg StatusConfig, f AuditFilter, limit int) ([]A
 	if err != nil {
 		return nil, err
 	}
+	closest, err := closestAggregates(ctx, cfg, f.Target)
+	if err != nil {
+		return nil, err
+	}
+	aggregates := []string{aggregate} // an operation may outlast its sagas
+	for _, t := range closest {
+		aggregates = append(aggregates, t.Key.ID)
+	}
 	conditions := when(f.Who != "", "strpos(lower(who), lower(@who)) > 0") +
 		when(f.Action != "", "strpos(lower(action), lower(@action)) > 0") + when(f.Target != "", hasTarget) +
 		when(!f.Since.IsZero(), "at >= @since") + when(!f.Until.IsZero(), "at < @until")
 	args := pgx.NamedArgs{
 		"at": at, "id": id, "limit": limit, "who": pasted.Trim(f.Who), "action": pasted.Trim(f.Action),
 		"since": f.Since, "until": f.Until,
-		"target": target, "types": types, "aggregate": aggregate,
+		"target": target, "types": types, "aggregates": aggregates,
 	}
 	rows, _ := cfg.Pool.Query(ctx, fmt.Sprintf(auditSQL, conditions), args) // CollectRows returns the error
 	list, err := pgx.CollectRows(rows, scanAuditEntry)

@@ -7,11 +7,12 @@ var AuditActions = []string{
 	"start", "stop",
 }
 
-// actionWordsSQL is the action of a row of ebb.operator_actions as people read and filter it. The stored actions on dead
-// letters have other verbs than the commands that perform them.
+// actionWordsSQL is the action of a row of ebb.operator_actions as people read and filter it. Some stored actions
+// have other verbs than the commands and buttons that perform them.
 const actionWordsSQL = `CASE
 	WHEN action = 'retried' THEN 'retry dead letter'
 	WHEN action = 'dismissed' THEN 'dismiss dead letter'
+	WHEN action = 'accept loss' AND target ~ '^operation ' THEN 'accept loss and keep the rest of operation'
 	WHEN action ~ '^release 0 and .* held events$' THEN replace(action, 'release 0 and ', '')
 	WHEN action ~ '^release .* held events$' THEN replace(replace(action, 'release ', 'retry '), ' and dismiss 0 ', ' ')
 	ELSE rtrim(replace(action || ' ', ' do ', ' call '))

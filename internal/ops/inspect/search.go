@@ -139,47 +139,30 @@ func (s *search) run(ctx context.Context) error {
 	return s.payloads(ctx, masks)
 }
 
-// closestIDs matches the first spelling that is an ID, and discards the later ones. If none is, it matches the IDs of
-// aggregates in any case. It reports whether the value identifies its target beyond doubt.
+// closestIDs matches the first spelling that is an ID, and discards the later ones. Unless that is the ID of an aggregate,
+// it also matches the similarAggregates. It reports whether the value identifies its target beyond doubt.
 func (s *search) closestIDs(ctx context.Context) (unique bool, err error) {
 	for i, spelling := range s.spellings {
-		unique, err := s.ids(ctx, spelling)
+		unique, err = s.ids(ctx, spelling)
 		if err != nil {
 			return false, err
 		}
 		if len(s.matches) > 0 {
 			s.spellings = s.spellings[:i+1]
-			return unique, nil
+			break
 		}
 	}
-	for _, spelling := range s.spellings {
-		if err := s.aggregatesInOtherCase(ctx, spelling); err != nil {
-			return false, err
-		}
+	if unique || len(s.matches) > 0 && s.matches[0].Kind == MatchID {
+		return unique, nil
+	}
+	similar, err := similarAggregates(ctx, s.StatusConfig, s.spellings)
+	if err != nil {
+		return false, err
+	}
+	for _, t := range similar {
+		s.addKey(t.Key, MatchID)
 	}
 	return false, nil
-}
-
-// aggregatesInOtherCase matches the aggregates whose ID differs from a reference only in case.
-func (s *search) aggregatesInOtherCase(ctx context.Context, ref string) error {
-	types, id, err := splitReference(ctx, s.Store, ref)
-	if err != nil {
-		return err
-	}
-	cases, err := otherCases(ctx, s.Pool, aggregateCasesSQL, id)
-	if err != nil {
-		return err
-	}
-	for _, other := range cases {
-		targets, err := aggregatesWithID(ctx, s.StatusConfig, types, other)
-		if err != nil {
-			return err
-		}
-		for _, t := range targets {
-			s.addKey(t.Key, MatchID)
-		}
-	}
-	return nil
 }
 
 // ids matches the aggregates, events and calls that have exactly this ID. Its result is that of closestIDs.

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"unicode"
 
 	"github.com/jackc/pgx/v5"
 
@@ -36,6 +37,57 @@ func searchSpellings(value string) []string {
 	return slices.Compact(spellings)
 }
 
+// closestAggregates returns the aggregates that a search finds by their own ID.
+func closestAggregates(ctx context.Context, cfg StatusConfig, value string) ([]Target, error) {
+	if value == "" || !storable(value) {
+		return nil, nil
+	}
+	spellings := searchSpellings(value)
+	for _, spelling := range spellings {
+		found, err := byAggregate(ctx, cfg, spelling)
+		if err != nil || len(found) > 0 {
+			return found, err
+		}
+	}
+	return similarAggregates(ctx, cfg, spellings)
+}
+
+// similarAggregates returns the aggregates whose ID differs from a reference only in case, or by a "#" before it.
+func similarAggregates(ctx context.Context, cfg StatusConfig, refs []string) ([]Target, error) {
+	var similar []Target
+	for _, ref := range refs {
+		types, id, err := splitReference(ctx, cfg.Store, ref)
+		if err != nil {
+			return nil, err
+		}
+		others, err := similarIDs(ctx, cfg.Pool, id)
+		if err != nil {
+			return nil, err
+		}
+		for _, other := range others {
+			found, err := aggregatesWithID(ctx, cfg, types, other)
+			if err != nil {
+				return nil, err
+			}
+			similar = append(similar, found...)
+		}
+	}
+	return similar, nil
+}
+
+// similarIDs returns the IDs that similarAggregates looks up.
+func similarIDs(ctx context.Context, db Database, id string) ([]string, error) {
+	plain, err := otherCases(ctx, db, aggregateCasesSQL, id)
+	if err != nil {
+		return nil, err
+	}
+	withHash, err := otherCases(ctx, db, aggregateCasesSQL, "#"+id)
+	if err != nil {
+		return nil, err
+	}
+	return slices.Concat(plain, []string{"#" + id}, withHash), nil
+}
+
 // These queries select the stored IDs that have a capital letter, and equal $1 except for case. Each matches an index of
 // the migration search_any_case.
 const (
@@ -49,12 +101,24 @@ UNION SELECT search_id FROM ebb.events, unnest(search) AS search_id
 
 // otherCases returns the spellings of id that a query finds, and id in lowercase. It omits id itself. The query sees
 // unmasked data, so a result may be shown only after it has matched.
+//
+// In the locale C, PostgreSQL lowers only A to Z. Asking for id in lowercase and in uppercase also finds a stored ID whose
+// other letters all have the same case, such as Müller or Özil, but not Ölmüller.
 func otherCases(ctx context.Context, db Database, casesSQL, id string) ([]string, error) {
-	sql := "SELECT id FROM (SELECT lower($1::text) UNION " + casesSQL + ") AS cases (id) WHERE id <> $1 ORDER BY id LIMIT $2"
-	rows, _ := db.Query(ctx, sql, id, maxMatches) // CollectRows returns the error
-	cases, err := pgx.CollectRows(rows, pgx.RowTo[string])
-	if err != nil {
-		return nil, fmt.Errorf("find other spellings: %w", err)
+	forms := []string{id}
+	if strings.ContainsFunc(id, func(r rune) bool { return r > unicode.MaxASCII }) {
+		forms = append(forms, strings.ToLower(id), strings.ToUpper(id))
 	}
-	return cases, nil
+	sql := "SELECT id FROM (SELECT lower($1::text) UNION " + casesSQL + ") AS cases (id) WHERE id <> $2 ORDER BY id LIMIT $3"
+	var cases []string
+	for _, form := range forms {
+		rows, _ := db.Query(ctx, sql, form, id, maxMatches) // CollectRows returns the error
+		found, err := pgx.CollectRows(rows, pgx.RowTo[string])
+		if err != nil {
+			return nil, fmt.Errorf("find other spellings: %w", err)
+		}
+		cases = append(cases, found...)
+	}
+	slices.Sort(cases)
+	return slices.Compact(cases), nil
 }
