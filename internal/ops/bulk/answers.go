@@ -84,6 +84,8 @@ type answer struct {
 	refusal error
 	// object identifies what the response is about. It is empty if nothing reads the response.
 	object string
+	// line is that of the row with the response.
+	line int
 }
 
 // Reasons why a step stays in doubt.
@@ -94,7 +96,6 @@ var (
 	errOtherID      = errors.New("its row has another aggregate_id than Ebb wrote, so its answer may be for another call; import IDs as text")
 	errStillPending = errors.New("the destination has accepted it, and may still process it")
 	errInFlight     = errors.New("it may still reach the destination; check again after the time in sent_until")
-	errSharedObject = errors.New("its response names the same object as that of another call")
 )
 
 // answerFor returns what the plan records for a step.
@@ -163,7 +164,7 @@ func (p *planner) judgeRows(ctx context.Context, reviser *endpoint.Reviser, call
 	case !row.Names(step.Aggregate.ID):
 		return answer{refusal: errOtherID}, nil
 	case row.Action == explain.Happened:
-		return p.sheet.judgeResponse(ctx, reviser, step, row.Response)
+		return p.sheet.judgeResponse(ctx, reviser, step, row)
 	case isPending && row.Action == explain.NotHappened:
 		return answer{refusal: errStillPending}, nil
 	case !isPending && call.mayBeInFlight:
@@ -172,9 +173,9 @@ func (p *planner) judgeRows(ctx context.Context, reviser *endpoint.Reviser, call
 	return answer{Request: resolve.Request{Action: row.Action}}, nil
 }
 
-// judgeResponse returns the answer that a step has happened, or a refusal if body cannot stand in for its response.
-func (s *Sheet) judgeResponse(ctx context.Context, reviser *endpoint.Reviser, step sagastore.OpenStep, body string) (answer, error) {
-	review, err := resolve.Request{Response: body, Status: s.Status}.ReviewResponse(ctx, reviser, step)
+// judgeResponse returns the answer that a step has happened, or a refusal if the row's response cannot stand in for its own.
+func (s *Sheet) judgeResponse(ctx context.Context, reviser *endpoint.Reviser, step sagastore.OpenStep, row sheet.Answer) (answer, error) {
+	review, err := resolve.Request{Response: row.Response, Status: s.Status}.ReviewResponse(ctx, reviser, step)
 	if errors.Is(err, resolve.ErrNotSuccess) {
 		return answer{refusal: err}, nil
 	}
@@ -182,12 +183,13 @@ func (s *Sheet) judgeResponse(ctx context.Context, reviser *endpoint.Reviser, st
 		return answer{}, err
 	}
 	if review.Missing != "" && !s.WithoutResponse {
-		return answer{refusal: fmt.Errorf("its response lacks %s", review.Missing)}, nil
+		return answer{refusal: resolve.UnusableResponse(row.Response, review.Missing)}, nil
 	}
 
 	happened := answer{Request: resolve.Request{Action: explain.Happened, WithoutResponse: s.WithoutResponse}}
-	if body != "" {
-		happened.Response = body
+	if row.Response != "" {
+		happened.Response = row.Response
+		happened.line = row.Line
 		happened.Status = s.Status
 		happened.object = strings.Join(review.Identity.Values(), "\n")
 	}
@@ -197,18 +199,24 @@ func (s *Sheet) judgeResponse(ctx context.Context, reviser *endpoint.Reviser, st
 // refuseSharedObjects keeps two orders from getting the same response, with which one could undo the other's call.
 // The store would only refuse whichever comes second.
 func (p *planner) refuseSharedObjects() {
-	owners := map[string]sagastore.Key{}
-	shared := map[string]bool{}
-	for step, a := range p.answers {
-		owner, seen := owners[a.object]
-		if seen && a.object != "" && owner != p.aggregates[step.Saga] {
-			shared[a.object] = true
-		}
-		owners[a.object] = p.aggregates[step.Saga]
+	type use struct {
+		step sagastore.SelectedStep
+		line int
 	}
+	usesByObject := map[string][]use{}
 	for step, a := range p.answers {
-		if shared[a.object] {
-			p.answers[step] = answer{refusal: errSharedObject}
+		if a.object != "" {
+			usesByObject[a.object] = append(usesByObject[a.object], use{step, a.line})
+		}
+	}
+	for _, uses := range usesByObject {
+		slices.SortFunc(uses, func(a, b use) int { return cmp.Compare(a.line, b.line) })
+		for _, own := range uses {
+			owner := p.aggregates[own.step.Saga]
+			other := slices.IndexFunc(uses, func(u use) bool { return p.aggregates[u.step.Saga] != owner })
+			if other >= 0 {
+				p.answers[own.step] = answer{refusal: fmt.Errorf("its response names the same object as the one on line %d", uses[other].line)}
+			}
 		}
 	}
 }

@@ -188,7 +188,7 @@ func TestSheet_TakesABlankIDForNoResponse(t *testing.T) {
 	b.timeOutCalls("billing")
 
 	plan := b.preview(b.fillIn(happened("1", `{"id":"ch_1"}`), happened("2", `{"id":""}`), happened("3", `{"id":null}`)))
-	requireReasons(t, plan, map[string]string{"1": "took effect", "2": "missing or unusable", "3": "missing or unusable"})
+	requireReasons(t, plan, map[string]string{"1": "took effect", "2": "needs a value in the field id", "3": "needs a value in the field id"})
 	require.Equal(t, 1, plan.Items)
 }
 
@@ -210,10 +210,10 @@ func TestSheet_LeavesUnusableRowsInDoubt(t *testing.T) {
 	s.Sheet.Answers[0].AggregateID = "9"
 	plan := b.preview(s)
 	requireReasons(t, plan, map[string]string{
-		"1": "took effect", "2": "lacks response.id", "3": "which label reads", "4": "not a success",
+		"1": "took effect", "2": "needs a value in the field id", "3": "which label reads", "4": "not a success",
 		"5": "same object", "6": "same object", "7": "had no effect", "8": "blank", "9": "no row", "10": "several rows",
 		"11": "sent_until", "12": "sent_until", "13": "took effect", "14": "may still process it", "15": "was rejected",
-		"16": "another aggregate_id", "17": "lacks response.id",
+		"16": "another aggregate_id", "17": "is missing, and must have the field id",
 	})
 	require.Equal(t, 4, plan.Items)
 }
@@ -238,11 +238,36 @@ func TestSheet_NamesMistakesOfReadingAndPlanningTogether(t *testing.T) {
 	s := b.csvSheet("1,happened,{}", "2,hapened,", "q123,rejected,", "3,rejected,", "4,happened,ch_4")
 	_, err := Preview(t.Context(), b.config(), s, 0, nil)
 	require.ErrorIs(t, err, sheet.ErrInvalid)
-	require.Regexp(t, `:\nline 2: .*lacks.*\nline 3: .*hapened.*\nline 4: .*"q123" is unknown.*\nline 6: .*JSON.*$`, err.Error())
+	require.Regexp(t, `:\nline 2: .*needs a value.*\nline 3: .*hapened.*\nline 4: .*"q123" is unknown.*\nline 6: .*JSON.*$`, err.Error())
 	require.Zero(t, b.count("SELECT count(*) FROM ebb.plans"))
 
 	_, err = Preview(t.Context(), b.config(), b.csvSheet("q123,rejected,"), 0, nil)
 	require.ErrorContains(t, err, `line 2: the question "q123" is unknown`)
+}
+
+func TestSheet_NamesTheOtherLineWithTheSameResponse(t *testing.T) {
+	t.Parallel()
+	b := setupCharges(t, 3)
+	const answer = `,happened,"{""id"":1,""code"":""ok""}"`
+	plan := b.preview(b.csvSheet("1"+answer, "2"+answer, "3"+answer))
+	requireReasons(t, plan, map[string]string{"1": "on line 3", "2": "on line 2", "3": "on line 2"})
+}
+
+func TestResolve_SaysWhatIsWrongWithTheResponse(t *testing.T) {
+	t.Parallel()
+	b := setupCharges(t, 1)
+	for response, want := range map[string]string{
+		"":              `^the response is missing, and must have the field id$`,
+		"ch_1":          `^the response must be JSON, such as {"id": "ch_81"}$`,
+		"{“id”:“ch_1”}": `^the response must be JSON, .* invalid character '“'`,
+		`{"id":""}`:     `^the response needs a value in the field id$`,
+		`{"code":"ok"}`: `^the response needs a value in the field id$`,
+	} {
+		request := resolve.Request{Action: explain.Happened, Destination: "billing", Response: response}
+		err := resolve.Apply(t.Context(), b.store, eventID(1), request, by)
+		require.ErrorIs(t, err, resolve.ErrUnconfirmed, response)
+		require.Regexp(t, want, err.Error())
+	}
 }
 
 func TestSheet_ListsMistakesAndThenWhatIsSent(t *testing.T) {

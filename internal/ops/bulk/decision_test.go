@@ -330,7 +330,7 @@ func TestResolve_ReportsStepsThatWereResolvedMeanwhile(t *testing.T) {
 	manual := resolve.Request{Action: explain.Manual, Reference: "ticket 7"}
 	unconfirmed := b.preview(Selection{Action: Resolve, Filter: inspect.Filter{Destination: "billing"}, Resolution: manual})
 	require.Zero(t, unconfirmed.Items)
-	require.Equal(t, resolve.ErrUnconfirmed.Error(), unconfirmed.Steps[0].Reason)
+	require.Contains(t, unconfirmed.Steps[0].Reason, "the response is missing")
 	manual.WithoutResponse = true
 	plan := b.preview(Selection{Action: Resolve, Filter: inspect.Filter{Destination: "billing"}, Resolution: manual})
 	require.Contains(t, fmt.Sprint(plan), "Ebb's own request may have taken effect too")

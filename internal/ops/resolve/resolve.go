@@ -25,8 +25,8 @@ import (
 var (
 	ErrInvalid = errors.New("invalid request")
 	// ErrUnconfirmed means that the step could not be undone automatically afterward, and
-	// Request.WithoutResponse is not set.
-	ErrUnconfirmed = errors.New("nothing was changed: the undo request needs the destination's response, which is missing or unusable")
+	// Request.WithoutResponse is not set. [UnusableResponse] gives the reason.
+	ErrUnconfirmed = errors.New("the undo cannot be built from this response")
 	// ErrNotSuccess means that Request.Response contradicts the action.
 	ErrNotSuccess = errors.New("by the result rules, the response is not a success")
 )
@@ -192,7 +192,7 @@ func markSucceeded(ctx context.Context, store *sagastore.Store, id saga.ID, dir 
 	case err != nil:
 		return err
 	case resolution.UndoMode == saga.UndoBroken && !r.WithoutResponse:
-		return unconfirmed(resolution)
+		return UnusableResponse(r.Response, resolution.MissingValue)
 	case r.Action == explain.Manual:
 		err = store.Operator.ResolveManually(ctx, id, r.Destination, dir, r.Reference, resolution, by)
 	default:
@@ -202,14 +202,6 @@ func markSucceeded(ctx context.Context, store *sagastore.Store, id saga.ID, dir 
 		return foreign // the console shows its text, which needs no context
 	}
 	return err
-}
-
-// unconfirmed returns ErrUnconfirmed, with the value that the undo lacks if that is known.
-func unconfirmed(resolution sagastore.Resolution) error {
-	if resolution.MissingValue == "" {
-		return ErrUnconfirmed
-	}
-	return fmt.Errorf("%w (no value for %s)", ErrUnconfirmed, resolution.MissingValue)
 }
 
 // resolutionOf renders the step's undo from the response in r, and identifies that response. The latest file's undo
