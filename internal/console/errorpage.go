@@ -10,6 +10,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/ebbline/ebb/internal/ops/inspect"
 	"github.com/ebbline/ebb/internal/wording/theme"
 )
 
@@ -22,6 +23,13 @@ type errorView struct {
 	Back    string        // the page to return to, or ""
 	Chips   []chip        // the filters, if they are the cause
 	Typed   []typedText
+	Latest  *inspect.OperatorAction // set for a conflict about an order
+}
+
+// refusedPage is a refused form, with the latest action on its order if there is a conflict.
+type refusedPage struct {
+	*refusedView
+	Latest *inspect.OperatorAction
 }
 
 // typedText is what a user has typed into a form that cannot be shown again.
@@ -32,14 +40,19 @@ var typedFields = map[string]string{"reason": "Reason", "reference": "Reference"
 
 // renderError responds with the form that was refused, or else with a page about the error.
 func (c *Console) renderError(w http.ResponseWriter, r *http.Request, status int, err error, refused refusal) error {
+	isGone := status == http.StatusNotFound && r.Method == http.MethodPost && !errors.Is(err, errNotFound)
+	var latest *inspect.OperatorAction
+	if status == http.StatusConflict || isGone {
+		latest = c.latestAction(r)
+	}
 	if isCorrectable(status, err) {
 		if form := c.newRefusedView(r, refused); form != nil {
-			return c.render(w, r, status, "refused", layoutData{View: form})
+			return c.render(w, r, status, "refused", layoutData{View: refusedPage{form, latest}})
 		}
 	}
-	v := errorView{Title: theme.ErrorTitle(status), Status: status, Message: withLabel(r, refused).message(), Back: c.wayBack(r)}
+	v := errorView{Title: theme.ErrorTitle(status), Status: status, Message: withLabel(r, refused).message(), Back: c.wayBack(r), Latest: latest}
 	switch {
-	case status == http.StatusNotFound && r.Method == http.MethodPost && !errors.Is(err, errNotFound):
+	case isGone:
 		v.Status = http.StatusConflict // the page exists, but its plan or its subject no longer does
 		v.Title = theme.ErrorTitle(v.Status)
 	case status == http.StatusNotFound, status == http.StatusInternalServerError:

@@ -250,6 +250,8 @@ func TestConflict_KeepsResponseAndLeadsToOrder(t *testing.T) {
 		require.NotContains(t, refused.problem(t), ":", "the message has a prefix")
 		require.Contains(t, refused.text, `id="back" href="`+page+`"`)
 		require.Contains(t, innerText(refused.content(t)), pasted)
+		require.Regexp(t, `Latest action: <strong>operator-1</strong> chose “record inventory call as happened”, <time.*asked the warehouse`,
+			refused.text)
 	}
 }
 
