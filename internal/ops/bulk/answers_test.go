@@ -1,8 +1,8 @@
 package bulk
 
 import (
-	"crypto/sha256"
 	"cmp"
+	"crypto/sha256"
 	"encoding/base64"
 	"fmt"
 	"strings"

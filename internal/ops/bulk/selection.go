@@ -64,13 +64,13 @@ func (s Selection) checkFilters() error {
 	step := s.Normalize().Step
 	switch {
 	case selections[s.Action] == nil:
-		return invalidField("action", fmt.Sprintf("unknown action %q", s.Action))
+		return invalidSelection("action", fmt.Sprintf("unknown action %q", s.Action))
 	case s.Action != Resolve && (s.Resolution != resolve.Request{} || s.Sheet != nil):
-		return invalidField("action", string(s.Action)+" records no answer, so it takes no resolution")
+		return invalidSelection("action", string(s.Action)+" records no answer, so it takes no resolution")
 	case s.Action.replays() && s.Direction+s.Step+string(s.Code)+s.Error != "":
-		return invalidField("action", string(s.Action)+" does not support the direction, step, code and error filters")
+		return invalidSelection("action", string(s.Action)+" does not support the direction, step, code and error filters")
 	case s.Action != Cancel && (step == inspect.StepActive || step == inspect.StepRejected || step == inspect.StepSkipped):
-		return invalidField("step", s.Action.Verb()+" does not apply to steps that are "+wording.ForCode(step))
+		return invalidSelection("step", s.Action.Verb()+" does not apply to steps that are "+wording.ForCode(step))
 	case s.Action == Cancel && s.Destination+s.Direction != "" && s.ID+s.Step+string(s.Code)+s.Error == "" && s.IDs == nil:
 		// Almost every saga has a step at a destination, so this is probably not what the operator means.
 		const problem = "a destination or direction alone also matches steps that succeeded"
@@ -82,8 +82,8 @@ func (s Selection) checkFilters() error {
 	return nil
 }
 
-// invalidField returns ErrInvalid for one field of a selection.
-func invalidField(field, problem string) error {
+// invalidSelection returns ErrInvalid for one field of a selection.
+func invalidSelection(field, problem string) error {
 	return &wording.FieldError{Field: field, Err: fmt.Errorf("%w: %s", ErrInvalid, problem)}
 }
 
@@ -158,7 +158,7 @@ func (s Selection) Validate() error {
 	bounds.ExceptIDs = nil
 	switch {
 	case s.Action.needsDestination() && s.Destination == "":
-		return invalidField("destination", string(s.Action)+" requires a destination")
+		return invalidSelection("destination", string(s.Action)+" requires a destination")
 	case !bounds.HasFilters() && s.Action != Compensate:
 		return fmt.Errorf("%w: the selection matches everything; specify an ID or a filter, such as a customer or time range", ErrInvalid)
 	case s.Sheet != nil:
@@ -237,7 +237,7 @@ func resolveCancelable(ctx context.Context, cfg inspect.StatusConfig, ref string
 		return t, err
 	}
 	if !isCreate {
-		return t, invalidField("id", fmt.Sprintf("%q is not an aggregate or its create event; it belongs to %s", ref, t.Key))
+		return t, invalidSelection("id", fmt.Sprintf("%q is not an aggregate or its create event; it belongs to %s", ref, t.Key))
 	}
 	return t, nil
 }
