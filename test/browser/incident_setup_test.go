@@ -71,6 +71,9 @@ var incidentDestinations = map[string]map[string]string{
 	},
 }
 
+// idPrefixes has the start of each source's IDs.
+var idPrefixes = map[string]string{"booking": "BK", "voucher": "GC", "tour": "TR", "gift": "GF", "policy": "PL"}
+
 // A reply is how one path answers the requests for an order. The status 0 closes the connection.
 type reply struct {
 	path   string
@@ -179,7 +182,7 @@ func (s *incident) exec(sql string, args ...any) {
 // place creates n orders that get the given reply, and returns their IDs.
 func (s *incident) place(source string, n int, currency string, r reply) (ids []string) {
 	s.t.Helper()
-	prefix := map[string]string{"booking": "BK", "voucher": "GC"}[source]
+	prefix := idPrefixes[source]
 	for range n {
 		s.orders++
 		id := fmt.Sprintf("%s-%d", prefix, 1000+s.orders)
