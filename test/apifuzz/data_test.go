@@ -132,10 +132,18 @@ func (p pipeline) seedDeadLetters() {
 	}
 }
 
+// seedConditions registers version 2 of wallet, which changes its condition.
+func (p pipeline) seedConditions() {
+	changed := strings.Replace(walletFile, `== "wallet"`, `in ["wallet", "purse"]`, 1)
+	require.NoError(p.t, os.WriteFile(filepath.Join(p.Destinations(), "wallet.yaml"), []byte(changed), 0o644))
+	p.await("ebb.destinations WHERE name = 'wallet' AND version = 2")
+}
+
 // seed creates data for every operation of the console. It returns valid values by parameter or property name.
 // "#id" holds the values for integer IDs.
 func (p pipeline) seed(sagas []any) map[string][]any {
 	p.seedDeadLetters()
+	p.seedConditions()
 	_, err := p.DB().Exec(p.t.Context(), "INSERT INTO ebb.compensation_holds VALUES ('wallet', true, 'too many failures')")
 	require.NoError(p.t, err)
 
@@ -151,7 +159,7 @@ func (p pipeline) seed(sagas []any) map[string][]any {
 			p.plan("/api/deadletters/retry?id=1"),
 		},
 		"since": {"1h"}, "until": {"1s"}, "for": {"1s"}, "wait": {"1ms"}, "topic": {testkit.TopicOrder}, "cause": {"status"},
-		"code": {"rejected"}, "error": {"timeout"},
+		"code": {"rejected"}, "error": {"timeout"}, "#version": {2}, "use": {"old"},
 		"customer": {"ann"}, "reason": {"fuzzing"},
 		"payload": {map[string]any{"event": "processing"}, map[string]any{"event": "paid"}},
 	}
