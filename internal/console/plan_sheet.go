@@ -99,7 +99,7 @@ func (c *Console) previewSheet(w http.ResponseWriter, r *http.Request) error {
 	}
 	// After Back, Chrome revives the form with its file as it was, and shows its own error page if the file has changed.
 	// It loads the form again only if a cookie has changed, so this one has a new value each time. Nothing reads it.
-	http.SetCookie(w, &http.Cookie{Name: "ebb_upload", Value: rand.Text(), Path: "/", HttpOnly: true, SameSite: http.SameSiteStrictMode})
+	http.SetCookie(w, &http.Cookie{Name: "ebb-upload", Value: rand.Text(), Path: "/", HttpOnly: true, SameSite: http.SameSiteStrictMode})
 	err := c.writeSheetPreview(w, r)
 	if err != nil && r.PostForm.Get("sheet") == "" {
 		// Back can return to the refused form only if it is stored. It then names the mistakes, but has no pasted responses.

@@ -90,7 +90,7 @@ func delayFinding(q *explain.Queue) Finding {
 	case c.Code == SagaUnattended, c.Code == DestinationPaused:
 	case q.Outage != nil:
 		c.Impact.Late = c.Impact.Late || c.Code == DestinationBehind && q.FailingLong
-		c.Impact.failure = q.Outage.Failure
+		c.Impact.outage = q.Outage
 		c.Impact.Reason = q.Outage.Reason
 		c.Impact.Diagnosis = explain.Diagnosis(q.Outage.Failure, q.Outage.Reason)
 		c.Impact.NextTry = q.Due.UTC()

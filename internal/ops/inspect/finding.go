@@ -137,12 +137,12 @@ type Impact struct {
 	// BulkRetry reports whether the finding's fix retries all of these aggregates.
 	BulkRetry bool `json:"-"`
 
-	stall   *explain.Stall // set for the cause of a destination, unless that is a hold
-	waiting int64          // the steps that wait for the destination, in both directions
-	delayed bool           // outcomes wait for a retry of their webhook
-	failure saga.Failure   // the one that the headline of a cause names, masked
-	inDoubt bool           // the steps are parked, and may have taken effect
-	example saga.ID        // of a group of steps
+	stall   *explain.Stall  // set for the cause of a destination, unless that is a hold
+	waiting int64           // the steps that wait for the destination, in both directions
+	delayed bool            // outcomes wait for a retry of their webhook
+	outage  *explain.Outage // the one whose failure the headline of a cause names
+	inDoubt bool            // the steps are parked, and may have taken effect
+	example saga.ID         // of a group of steps
 	// members holds the aggregates that Aggregates counts, each with its affected sagas. ReadWork sets it
 	// unless the impact is Approximate.
 	members []member

@@ -136,7 +136,19 @@ func (f Finding) covers(group Finding) bool {
 		return true
 	}
 	hasFailingLookup := group.Impact.Diagnosis != ""
-	return !hasFailingLookup && group.Impact.Filter.Error == cmp.Or(explain.ErrorOf(f.Impact.failure), explain.NoError)
+	return !hasFailingLookup && namesError(f.Impact.outage, group.Impact.Filter)
+}
+
+// namesError reports whether an outage, which may be nil, names the error of the steps that a filter selects.
+func namesError(outage *explain.Outage, steps Filter) bool {
+	if outage == nil {
+		return steps.Error == explain.NoError
+	}
+	// All of a handler's errors without a code share a name, but the message of a call says nothing about an undo.
+	if apierror.IsQuote(outage.Failure.Name) && outage.Direction != steps.Direction {
+		return false
+	}
+	return steps.Error == cmp.Or(explain.ErrorOf(outage.Failure), explain.NoError)
 }
 
 // describeGroups gives each group the headline and the advice of its example.
