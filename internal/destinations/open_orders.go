@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/ebbline/ebb/internal/destinations/config"
+	"github.com/ebbline/ebb/internal/destinations/endpoint"
 	"github.com/ebbline/ebb/internal/parse/yamlfile"
 	"github.com/ebbline/ebb/internal/store/sagastore"
 )
@@ -39,7 +40,7 @@ func (h History) checkHandlerSwitch(file *config.Spec) error {
 	if last == nil || !slices.Contains(h.Succeeded, file.Name) {
 		return nil
 	}
-	registered, err := parseLatest(last)
+	registered, err := endpoint.ParseVersion(last)
 	if err != nil {
 		return nil //nolint:nilerr // a version that this release cannot read must remain replaceable
 	}

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/ebbline/ebb/internal/destinations/config"
+	"github.com/ebbline/ebb/internal/destinations/endpoint"
 	"github.com/ebbline/ebb/internal/parse/yamlfile"
 	"github.com/ebbline/ebb/internal/process"
 	"github.com/ebbline/ebb/internal/process/heartbeat"
@@ -134,7 +135,7 @@ func (r *Runner) update(ctx context.Context, versions map[string]*sagastore.Vers
 
 // supervise runs a version until ctx is canceled, restarting it on failure.
 func (r *Runner) supervise(ctx context.Context, d *running, v *sagastore.Version) {
-	file, err := parseLatest(v)
+	file, err := endpoint.ParseVersion(v)
 	if err != nil {
 		// A newer release registered this version, so leave it to that release's replicas.
 		r.cfg.Logger.ErrorContext(ctx, "skipping destination", "destination", v.Name, "error", err)

@@ -1,10 +1,8 @@
 package destinations
 
 import (
-	"bytes"
 	"maps"
 	"slices"
-	"sync"
 
 	"github.com/ebbline/ebb/internal/destinations/config"
 	"github.com/ebbline/ebb/internal/destinations/endpoint"
@@ -17,7 +15,7 @@ func ActiveSpecs(registered []*sagastore.Version) []*config.Spec {
 	latest := sagastore.Latest(registered)
 	var set []*config.Spec
 	for _, name := range slices.Sorted(maps.Keys(latest)) {
-		s, err := parseLatest(latest[name])
+		s, err := endpoint.ParseVersion(latest[name])
 		if err == nil && !latest[name].Removed {
 			set = append(set, s)
 		}
@@ -32,28 +30,8 @@ func IsInEffect(file *config.Spec, latest map[string]*sagastore.Version) bool {
 	return v != nil && !v.Removed && v.Hash == file.Hash && v.Aggregate == file.Aggregate
 }
 
-// parsed caches one parsedVersion per destination name, because readiness checks need every file.
-var parsed sync.Map
-
-type parsedVersion struct {
-	version *sagastore.Version
-	spec    func() (*config.Spec, error)
-}
-
-// parseLatest is endpoint.ParseVersion for a destination's latest version. The result is shared and must not
-// be modified.
-func parseLatest(v *sagastore.Version) (*config.Spec, error) {
-	cached, _ := parsed.Load(v.Name)
-	p, ok := cached.(parsedVersion)
-	if !ok || p.version.Version != v.Version || !bytes.Equal(p.version.Source, v.Source) {
-		p = parsedVersion{v, sync.OnceValues(func() (*config.Spec, error) { return endpoint.ParseVersion(v) })}
-		parsed.Store(v.Name, p)
-	}
-	return p.spec()
-}
-
 // IsHandler reports whether a version declares "handler: go".
 func IsHandler(v *sagastore.Version) bool {
-	file, err := parseLatest(v)
+	file, err := endpoint.ParseVersion(v)
 	return err == nil && file.Handler
 }

@@ -148,7 +148,7 @@ func (r *Reviser) ReviewResponse(ctx context.Context, step sagastore.OpenStep, r
 	if err != nil {
 		return Review{}, err
 	}
-	downstream, err := h.readDownstream(ctx)
+	downstream, err := r.downstream(ctx, h)
 	if err != nil {
 		return Review{}, err
 	}
@@ -172,7 +172,7 @@ func (r *Reviser) NeededFields(ctx context.Context, step sagastore.OpenStep) ([]
 	if err != nil {
 		return nil, err
 	}
-	downstream, err := h.readDownstream(ctx)
+	downstream, err := r.downstream(ctx, h)
 	if err != nil {
 		return nil, err
 	}
@@ -188,6 +188,19 @@ func (r *Reviser) NeededFields(ctx context.Context, step sagastore.OpenStep) ([]
 	}
 	slices.Sort(fields)
 	return slices.Compact(fields), nil
+}
+
+// downstream is like h.readDownstream, but reads only once.
+func (r *Reviser) downstream(ctx context.Context, h *HTTP) (downstreamReads, error) {
+	if reads, found := r.reads[h]; found {
+		return reads, nil
+	}
+	reads, err := h.readDownstream(ctx)
+	if err != nil {
+		return nil, err
+	}
+	r.reads[h] = reads
+	return reads, nil
 }
 
 // openResolved returns the endpoint and the target of a step that an operator resolves.

@@ -75,10 +75,13 @@ func (h *HTTP) openTarget(ctx context.Context, step sagastore.OpenStep) (target,
 type Reviser struct {
 	store     Store
 	endpoints map[string]*HTTP
+	reads     map[*HTTP]downstreamReads
 }
 
 // NewReviser returns a Reviser.
-func NewReviser(store Store) *Reviser { return &Reviser{store: store, endpoints: map[string]*HTTP{}} }
+func NewReviser(store Store) *Reviser {
+	return &Reviser{store: store, endpoints: map[string]*HTTP{}, reads: map[*HTTP]downstreamReads{}}
+}
 
 func (r *Reviser) endpoint(ctx context.Context, dest string) (*HTTP, error) {
 	if h := r.endpoints[dest]; h != nil {

@@ -3,6 +3,7 @@ package endpoint
 import (
 	"context"
 	"fmt"
+	"sync"
 
 	"github.com/ebbline/ebb/internal/destinations/config"
 	"github.com/ebbline/ebb/internal/store/sagastore"
@@ -49,12 +50,27 @@ func (h *HTTP) parse(v *sagastore.Version) (*config.Spec, error) {
 	return s, nil
 }
 
-// ParseVersion parses a registered version. The error wraps a *yamlfile.Problems.
+// parsedVersions maps a versionContent to its *config.Spec. Compiling a file costs more than resolving a step with it,
+// and an operation resolves thousands of steps. Versions never change, and are few.
+var parsedVersions sync.Map
+
+// versionContent is all that the spec of a version depends on.
+type versionContent struct {
+	versionKey
+	aggregate, source string
+}
+
+// ParseVersion parses a registered version. Its callers share the result. The error wraps a *yamlfile.Problems.
 func ParseVersion(v *sagastore.Version) (*config.Spec, error) {
+	content := versionContent{versionKey{v.Name, v.Version}, v.Aggregate, string(v.Source)}
+	if parsed, found := parsedVersions.Load(content); found {
+		return parsed.(*config.Spec), nil
+	}
 	s, err := config.ParseStored(fmt.Sprintf("%s version %d", v.Name, v.Version), v.Source)
 	if err != nil {
 		return nil, fmt.Errorf("this release cannot parse %s version %d: %w", v.Name, v.Version, err)
 	}
 	s.Aggregate = v.Aggregate // the file may omit it
+	parsedVersions.Store(content, s)
 	return s, nil
 }
