@@ -30,9 +30,9 @@ type destinationArg struct {
 
 type destinationPauseCmd struct {
 	destinationArg
-	For     time.Duration `help:"Resume automatically after this duration." placeholder:"DURATION"`
-	Shorten bool          `help:"Replace a pause that would end later. Otherwise, that pause stays and the command fails."`
-	Reason  string        `help:"Reason to record in the audit log." required:"" placeholder:"TEXT"`
+	For     *time.Duration `help:"Resume automatically after this duration." placeholder:"DURATION"`
+	Shorten bool           `help:"Replace a pause that would end later. Otherwise, that pause stays and the command fails."`
+	Reason  string         `help:"Reason to record in the audit log." required:"" placeholder:"TEXT"`
 }
 
 func (destinationPauseCmd) Help() string {
@@ -43,18 +43,20 @@ func (destinationPauseCmd) Help() string {
 }
 
 func (c *destinationPauseCmd) Run(e *env) error {
-	if c.For < 0 {
-		return cmderr.Usage(errors.New("--for must be positive"))
-	}
+	var duration time.Duration
 	message := "is paused; its calls will wait until it is resumed"
-	if c.For > 0 {
-		message = "is paused; its calls will wait for " + wording.Duration(c.For)
+	if c.For != nil {
+		duration = *c.For
+		if duration <= 0 {
+			return cmderr.Usage(errors.New("--for must be positive; omit it to pause the destination until it is resumed"))
+		}
+		message = "is paused; its calls will wait for " + wording.Duration(duration)
 	}
 	return c.change(e, "pause", message, func(operator *sagastore.Operator) error {
 		if c.Shorten {
-			return operator.ShortenPause(e.ctx, c.Name, c.For, e.auditInfo(c.Reason))
+			return operator.ShortenPause(e.ctx, c.Name, duration, e.auditInfo(c.Reason))
 		}
-		err := operator.Pause(e.ctx, c.Name, c.For, e.auditInfo(c.Reason))
+		err := operator.Pause(e.ctx, c.Name, duration, e.auditInfo(c.Reason))
 		if errors.Is(err, sagastore.ErrLongerPause) {
 			return fmt.Errorf("%w; if you mean that, add --shorten", err)
 		}

@@ -54,3 +54,12 @@ func TestShow_PrintsStateAndRegisteredFile(t *testing.T) {
 		require.Equal(t, exitNotFound, status, stderr)
 	}
 }
+
+func TestDestinationPause_RefusesADurationThatIsNotPositive(t *testing.T) {
+	t.Parallel()
+	for _, flag := range []string{"--for=0s", "--for=-1m"} {
+		status, _, stderr := ebb(t, "destination", "pause", "crm", flag, "--reason", "test", "--dsn", "postgres://"+unreachableAddr+"/ebb")
+		require.Equal(t, exitUsage, status, stderr)
+		require.Contains(t, stderr, "--for must be positive")
+	}
+}

@@ -25,13 +25,13 @@ type pause struct {
 	Until       *time.Time // nil if it has no end
 }
 
-// describe says who has paused a destination, why and for how long.
+// describe says who has paused a destination, why and for how long. It begins with no name, because a page capitalizes it.
 func (p pause) describe(name string) string {
 	end := "it is resumed"
 	if p.Until != nil {
 		end = wording.UTC(*p.Until) + " UTC"
 	}
-	return fmt.Sprintf("%s has paused %s until %s (“%s”)", p.Who, name, end, p.Reason)
+	return fmt.Sprintf("the calls to %s have been paused by %s until %s (“%s”)", name, p.Who, end, p.Reason)
 }
 
 func (p pause) outlasts(other pause) bool {

@@ -69,7 +69,7 @@ func TestPause_NeverShortensAnother(t *testing.T) {
 
 			wantWho := by.Who
 			if tc.want != nil {
-				require.ErrorContains(t, err, "kim has paused a until")
+				require.ErrorContains(t, err, "the calls to a have been paused by kim until")
 				require.ErrorContains(t, err, colleague.Reason)
 				wantWho = colleague.Who
 			}
