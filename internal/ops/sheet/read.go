@@ -10,7 +10,7 @@ import (
 	"strings"
 
 	"github.com/ebbline/ebb/internal/ops/explain"
-	"github.com/ebbline/ebb/internal/parse/jsondoc"
+	"github.com/ebbline/ebb/internal/ops/resolve"
 	"github.com/ebbline/ebb/internal/parse/pasted"
 	"github.com/ebbline/ebb/internal/parse/spreadsheet"
 	"github.com/ebbline/ebb/internal/wording"
@@ -161,12 +161,8 @@ func parseRow(header []string, r row) (answer Answer, reasons []string) {
 
 // checkResponse returns an error unless a response is a JSON object or array without a rounded ID.
 func checkResponse(response string) error {
-	const mustBeJSON = `the response must be JSON, such as {"id": "ch_81"}`
-	if !strings.ContainsAny(response[:1], "{[") {
-		return errors.New(mustBeJSON)
-	}
-	if err := jsondoc.Check([]byte(response)); err != nil {
-		return fmt.Errorf("%s, but its cell has %w", mustBeJSON, err)
+	if err := resolve.CheckJSON(response); err != nil {
+		return err
 	}
 	decoder := json.NewDecoder(strings.NewReader(response))
 	decoder.UseNumber()

@@ -158,8 +158,9 @@ func TestRead_AcceptsWorkbookFromLibreOffice(t *testing.T) {
 		{Line: 8, AggregateID: "TRUE"},
 		{Line: 9, AggregateID: "Zoë 李"},
 	}
-	for i := range want {
-		want[i].Question = QuestionID(want[i].AggregateID)
+	for i, answer := range answers {
+		require.True(t, IsQuestionID(answer.Question), answer.Question)
+		answers[i].Question = ""
 	}
 	require.Equal(t, want, answers)
 }

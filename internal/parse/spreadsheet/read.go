@@ -5,13 +5,12 @@ import (
 	"bufio"
 	"bytes"
 	"errors"
-	"fmt"
 	"slices"
 
 	"github.com/xuri/excelize/v2"
 )
 
-// Errors returned by ReadWorkbook.
+// Errors returned by ReadWorkbook. They omit the cause that a parser gives, such as "EOF", because it tells a user nothing.
 var (
 	ErrTooLarge    = errors.New("the workbook is too large")
 	ErrNotWorkbook = errors.New("the file is damaged, or is not an .xlsx workbook")
@@ -44,7 +43,7 @@ func ReadWorkbook(data []byte, name string, limit int) ([]Row, error) {
 	options := excelize.Options{RawCellValue: true, UnzipSizeLimit: unpackedLimit, UnzipXMLSizeLimit: unpackedLimit}
 	file, err := excelize.OpenReader(bytes.NewReader(data), options)
 	if err != nil {
-		return nil, fmt.Errorf("%w: %w", ErrNotWorkbook, err)
+		return nil, ErrNotWorkbook
 	}
 	defer file.Close()
 
@@ -57,7 +56,7 @@ func ReadWorkbook(data []byte, name string, limit int) ([]Row, error) {
 	}
 	worksheet, err := file.Rows(name)
 	if err != nil {
-		return nil, fmt.Errorf("%w: %w", ErrNotWorkbook, err)
+		return nil, ErrNotWorkbook
 	}
 	defer worksheet.Close()
 	return readRows(worksheet, limit)
@@ -67,7 +66,7 @@ func ReadWorkbook(data []byte, name string, limit int) ([]Row, error) {
 func checkUnpackedSize(data []byte, limit int64) error {
 	archive, err := zip.NewReader(bytes.NewReader(data), int64(len(data)))
 	if err != nil {
-		return fmt.Errorf("%w: %w", ErrNotWorkbook, err)
+		return ErrNotWorkbook
 	}
 	for _, file := range archive.File {
 		size := file.FileInfo().Size()
@@ -85,7 +84,7 @@ func readRows(worksheet *excelize.Rows, limit int) ([]Row, error) {
 	for number := 1; worksheet.Next(); number++ {
 		cells, err := worksheet.Columns()
 		if err != nil {
-			return nil, fmt.Errorf("%w: %w", ErrNotWorkbook, err)
+			return nil, ErrNotWorkbook
 		}
 		for _, cell := range cells {
 			limit -= len(cell) + len(",")
@@ -98,7 +97,7 @@ func readRows(worksheet *excelize.Rows, limit int) ([]Row, error) {
 		}
 	}
 	if err := worksheet.Error(); err != nil {
-		return nil, fmt.Errorf("%w: %w", ErrNotWorkbook, err)
+		return nil, ErrNotWorkbook
 	}
 	return rows, nil
 }

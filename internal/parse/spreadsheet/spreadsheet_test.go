@@ -122,6 +122,6 @@ func TestReadWorkbook_RefusesOtherFiles(t *testing.T) {
 	} {
 		require.True(t, IsArchive(bufio.NewReader(bytes.NewReader(tc.data))), name)
 		_, err := ReadWorkbook(tc.data, "A", limit)
-		require.ErrorIs(t, err, tc.want, name)
+		require.Equal(t, tc.want, err, name)
 	}
 }
