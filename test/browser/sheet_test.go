@@ -81,6 +81,13 @@ func TestConsole_PreviewsTheSheetAsItIsNow(t *testing.T) {
 		file.choose()
 		file.save("happened", charge("changed-since-choice"))
 		file.preview("changed-since-choice")
+		if hasScripts {
+			b.checkPage("sheet-preview")
+			b.resize(phoneWidth, phoneHeight)
+			b.until(`[...document.querySelectorAll(".sheet td")].every(cell => cell.getBoundingClientRect().right <= innerWidth)`,
+				"every cell is on the screen")
+			b.resize(desktopWidth, desktopHeight)
+		}
 
 		file.returnToForm()
 		file.save("happened", charge("not-chosen-again"))
