@@ -38,6 +38,7 @@ type fateGroup struct {
 // fateGroups has those first that need attention.
 var fateGroups = []fateGroup{
 	{Fate: bulk.FateFailed, look: look{"Failed again", "bad", "alert"}},
+	{Fate: bulk.FateSkipped, look: look{"Skipped", "warn", "alert"}},
 	{Fate: bulk.FateDelayed, look: look{"Still retrying", "warn", "clock"}},
 	{Fate: bulk.FateDelivered, look: look{"Delivered", "good", "done"}},
 	{Fate: bulk.FateDismissed, look: look{"Dismissed", "idle", "dash"}},

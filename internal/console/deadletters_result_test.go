@@ -61,7 +61,7 @@ func TestDeadLetters_ShowTheSameResultEveryTime(t *testing.T) {
 	require.Equal(t, 30, entries)
 }
 
-func TestDeadLetters_ResultSaysWhyARecordFailedAgain(t *testing.T) {
+func TestDeadLetters_ResultSaysWhyARecordWasSkipped(t *testing.T) {
 	t.Parallel()
 	b := setup(t)
 	b.addDeadLetters(1)
@@ -71,10 +71,10 @@ func TestDeadLetters_ResultSaysWhyARecordFailedAgain(t *testing.T) {
 	require.NotNil(t, plan)
 	path := b.post("/api/deadletters/retry", url.Values{"plan": {plan[1]}, "reason": {"checked"}}).header.Get("Location")
 
-	const summary = "2 dead letters: 1 failed again, 1 delivered"
+	const summary = "2 dead letters: 1 skipped, 1 delivered"
 	page := textOf(b.get(path).text)
 	require.Contains(t, page, summary)
-	require.Contains(t, page, "Dead letter 1 Failed again The record belongs to no source.")
+	require.Contains(t, page, "Dead letter 1 Skipped The record belongs to no source.")
 	require.Regexp(t, "Dead letter 2 Delivered .*The held event is released", page)
 	require.Contains(t, b.get(preview).text, `href="`+path+`">`+summary)
 }

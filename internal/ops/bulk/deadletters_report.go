@@ -22,6 +22,7 @@ const (
 	FateDismissed Fate = "dismissed"
 	FateClosed    Fate = "closed"  // erased, or matched with its create event
 	FateDelayed   Fate = "delayed" // an outcome that its webhook has yet to accept
+	FateSkipped   Fate = "skipped" // the preview left it out, so it is still a dead letter
 	FateFailed    Fate = "failed"  // the action did not apply to it, so it is still a dead letter
 )
 
@@ -122,7 +123,7 @@ func reportRecord(record savedRecord, state deadLetterState, exists bool) Report
 		out.Fate = FateClosed
 		out.Detail = state.resolution
 	case record.Action == string(Skip):
-		out.Fate = FateFailed
+		out.Fate = FateSkipped
 		out.Detail = record.Result
 	case record.Refusal != "":
 		out.Fate = FateFailed

@@ -20,7 +20,7 @@ func TestReportRecord_FollowsThePresentState(t *testing.T) {
 		detail string
 	}{
 		{"retried", retried, deadLetterState{resolution: "retried"}, FateDelivered, "recipients: billing"},
-		{"skipped", skipped, deadLetterState{reason: "no key"}, FateFailed, "still unreadable"},
+		{"skipped", skipped, deadLetterState{reason: "no key"}, FateSkipped, "still unreadable"},
 		{"retried by a colleague", skipped, deadLetterState{resolution: "retried"}, FateDelivered, ""},
 		{"dismissed by a colleague", skipped, deadLetterState{resolution: "dismissed"}, FateDismissed, ""},
 		{"retried by the other half of a double click", overlapped, deadLetterState{resolution: "retried"}, FateDelivered, "recipients: billing"},
