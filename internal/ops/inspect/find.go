@@ -122,7 +122,7 @@ func explainWithoutSaga(ctx context.Context, cfg StatusConfig, id string) (a Exp
 
 // caseMatters says where a search cannot ignore case. It is a clause, to be joined with others.
 const caseMatters = "case matters in event IDs, in the IDs that encrypted events contain, " +
-	"and in the data of events, requests and responses"
+	"and in the data of events, requests and responses, and it can matter in letters other than A to Z"
 
 func (s *search) withoutMatch(ctx context.Context) (a Explanation, err error) {
 	var caveats []string
