@@ -26,12 +26,6 @@ type errorView struct {
 	Latest  *inspect.OperatorAction // set for a conflict about an order
 }
 
-// refusedPage is a refused form, with the latest action on its order if there is a conflict.
-type refusedPage struct {
-	*refusedView
-	Latest *inspect.OperatorAction
-}
-
 // typedText is what a user has typed into a form that cannot be shown again.
 type typedText struct{ Label, Text string }
 
@@ -47,7 +41,8 @@ func (c *Console) renderError(w http.ResponseWriter, r *http.Request, status int
 	}
 	if isCorrectable(status, err) {
 		if form := c.newRefusedView(r, refused); form != nil {
-			return c.render(w, r, status, "refused", layoutData{View: refusedPage{form, latest}})
+			form.Latest = latest
+			return c.render(w, r, status, "refused", layoutData{View: form})
 		}
 	}
 	v := errorView{Title: theme.ErrorTitle(status), Status: status, Message: withLabel(r, refused).message(), Back: c.wayBack(r), Latest: latest}

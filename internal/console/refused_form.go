@@ -15,7 +15,7 @@ import (
 
 	"github.com/ebbline/ebb/internal/console/signin"
 	"github.com/ebbline/ebb/internal/ops/bulk"
-	"github.com/ebbline/ebb/internal/saga"
+	"github.com/ebbline/ebb/internal/ops/inspect"
 )
 
 // refusedView is a form that was refused, with everything that was entered into it. It stands alone on a page that is
@@ -30,6 +30,8 @@ type refusedView struct {
 	Message template.HTML
 	Chips   []chip // the filters that have no field
 	HadFile bool   // a page cannot choose a file for the user
+	// Latest is set for a conflict about an order.
+	Latest *inspect.OperatorAction
 }
 
 // newRefusedView returns the form that has submitted r, or nil if it cannot be shown again.
@@ -150,15 +152,11 @@ func pageOfDeadLetters(ids []string) string {
 
 // pageOfSaga returns the path of the order whose saga a form names, or else that of the list.
 func (c *Console) pageOfSaga(r *http.Request) string {
-	id, err := saga.ParseID(r.PostForm.Get("sagaId"))
-	if err != nil {
+	key, found := c.orderOf(r)
+	if !found {
 		return "/aggregates"
 	}
-	v, err := c.Store.Views.SagaOf(r.Context(), id)
-	if err != nil {
-		return "/aggregates"
-	}
-	return aggregatePath(v.Aggregate.Type, v.Aggregate.Key)
+	return aggregatePath(key.Type, key.ID)
 }
 
 // loadPage returns a page as the user of r would see it. If that fails, the result has no forms.
