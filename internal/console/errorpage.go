@@ -45,7 +45,9 @@ func (c *Console) renderError(w http.ResponseWriter, r *http.Request, status int
 			return c.render(w, r, status, "refused", layoutData{View: form})
 		}
 	}
-	v := errorView{Title: theme.ErrorTitle(status), Status: status, Message: withLabel(r, refused).message(), Back: c.wayBack(r), Latest: latest}
+	v := errorView{
+		Title: theme.ErrorTitle(status), Status: status, Message: withLabel(r, refused).message(), Back: c.wayBack(r), Latest: latest,
+	}
 	switch {
 	case isGone:
 		v.Status = http.StatusConflict // the page exists, but its plan or its subject no longer does

@@ -45,8 +45,11 @@ func closestAggregates(ctx context.Context, cfg StatusConfig, value string) ([]T
 	spellings := searchSpellings(value)
 	for _, spelling := range spellings {
 		found, err := byAggregate(ctx, cfg, spelling)
-		if err != nil || len(found) > 0 {
-			return found, err
+		if err != nil {
+			return nil, err
+		}
+		if len(found) > 0 {
+			return found, nil
 		}
 	}
 	return similarAggregates(ctx, cfg, spellings)
