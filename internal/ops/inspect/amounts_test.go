@@ -54,7 +54,7 @@ func TestAmounts_RemainAfterAnotherCreate(t *testing.T) {
 	in := newIncident(t)
 	in.rejectRefund("a", 409, "low")
 	require.NoError(t, in.Store.Operator.Skip(t.Context(), in.sagas("a")[0].ID, "pay", saga.Undo, by))
-	in.Play("a", wording.PartlyUndone, "{ event: placed, payload: { total: 8000 }, calls: ["+charge+"] }", event("canceled", refund))
+	in.Play("a", wording.PartlyUndone, "{ event: placed, payload: { total: 8000 } }", event("canceled")) // it parks before its charge
 
 	order := in.list(inspect.Filter{})[0]
 	require.Equal(t, "8000.00", order.Amount)
