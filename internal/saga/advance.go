@@ -19,6 +19,7 @@ var (
 		(*Aggregate).joinNewLifecycles,
 		(*Aggregate).decideCancel,
 		(*Aggregate).parkLaterAttempts,
+		(*Aggregate).reviveDroppedCalls,
 	}
 	// sagaTransitions carry out those decisions.
 	sagaTransitions = []automaticTransition{

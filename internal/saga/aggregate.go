@@ -31,8 +31,8 @@ type Aggregate struct {
 	//   - sagas that outlive their create
 	//   - sagas with a given-up call, and then all sagas if a step may depend on an earlier event
 	//   - for EarlierSuccess, all creates and the saga that it returns
-	//   - for Cancel, MarkRepeat and operator actions, and if HasUndecidedCancel is true for the
-	//     above, all sagas
+	//   - for Cancel, MarkRepeat and operator actions, and if HasUndecidedCancel or MayReviveCall is
+	//     true for the above, all sagas
 	Sagas []*Saga
 	// SeqBase is greater than every Seq assigned so far. It is read from a database sequence under
 	// the lock, and is zero if all sagas are loaded.

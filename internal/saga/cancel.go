@@ -60,7 +60,7 @@ func (a *Aggregate) undecided() [][]*Saga {
 	}
 	var out [][]*Saga
 	for _, scope := range a.cancelScopes() {
-		covered := coveredBy(scope, a.CancelLimit)
+		covered := a.coveredBy(scope, a.CancelLimit)
 		if len(covered) > 0 && !slices.ContainsFunc(covered, a.holdsDecision) {
 			out = append(out, covered)
 		}
@@ -71,14 +71,14 @@ func (a *Aggregate) undecided() [][]*Saga {
 // coveredBy returns the running and completed sagas that a cancel with the given limit applies to.
 // It spares those that are meant to follow an earlier cancel, so that canceling twice does not undo
 // a cancellation fee. It also spares a pivot event that arrived after this cancel had undone its
-// create, because nothing is left to keep.
+// create, because nothing is left to keep, and an event whose debt no undo covers.
 //
 // sagas must be one or more whole lifecycles.
-func coveredBy(sagas []*Saga, limit int64) []*Saga {
+func (a *Aggregate) coveredBy(sagas []*Saga, limit int64) []*Saga {
 	var covered []*Saga
 	for s, create := range forwardWithCreates(sagas) {
 		missedDecision := s.OutlivesCreate && create != nil && create.CancelLimit == limit
-		if s.precedesCancel(limit) && !s.isMeantToFollowCancelOf(create) && !missedDecision {
+		if s.precedesCancel(limit) && !s.isMeantToFollowCancelOf(create) && !missedDecision && !a.owesDespiteCancel(s) {
 			covered = append(covered, s)
 		}
 	}
@@ -102,7 +102,7 @@ func (a *Aggregate) decideCancel(env Env) (changed bool) {
 		// It may be too late, so the cancel waits for the pivot's result. A pivot in doubt counts
 		// in any lifecycle, because after a restore the create that precedes it may yet prove to be
 		// an extra one.
-		allCovered := coveredBy(a.Sagas, a.CancelLimit)
+		allCovered := a.coveredBy(a.Sagas, a.CancelLimit)
 		if a.meetsPivot(env, covered) || slices.ContainsFunc(allCovered, (*Saga).hasPivotInDoubt) {
 			continue
 		}

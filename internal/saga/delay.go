@@ -139,7 +139,7 @@ func (a *Aggregate) CompareCancelTime(limit int64, writtenAt Instant) {
 		return
 	}
 	for _, scope := range a.cancelScopes() {
-		covered := coveredBy(scope, limit)
+		covered := a.coveredBy(scope, limit)
 		isUndecided := len(covered) > 0 && covered[0].PivotCancelLimit == 0
 		if isUndecided && a.werePivotsDelayedAt(scope, limit, writtenAt) {
 			covered[0].CanceledBeforePivotDue = true

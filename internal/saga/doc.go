@@ -94,6 +94,7 @@
 //	Giving up        An operator skips a call or an undo   Step.GivenUp, SentAnyway     give_up.go
 //	                 with SkipStep, or a rejected undo     Step.EffectRemains           stop_undo.go
 //	                 and its dependents with StopUndo.     Step.EffectCertain           later_attempt.go
+//	                                                                                    dropped_call.go
 //
 //	Resend and redo  An operator repeats a successful      Step.Doubt SuccessInDoubt    resend.go
 //	                 call with Resend or Redo.             Step.Doubt ResendInDoubt     later_calls.go

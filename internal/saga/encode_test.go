@@ -216,7 +216,8 @@ func (w *world) encodeStore(out []byte) []byte {
 			byte(s.State)|bit(s.CancelLimit != 0, 3)|bit(s.Attention != "", 4)|bit(s.PendingDecision != "", 5)|
 				bit(s.PivotCancelLimit != 0, 6)|bit(s.OutlivesCreate, 7),
 			bit(s.Cause != "", 0)|bit(s.LostUntil != 0, 1)|bit(s.Kind == saga.ExtraCreate, 2)|bit(s.TimedOut, 3)|bit(s.Kind == saga.Repeat, 4)|
-				bit(s.LostUntil == overdue, 5)|bit(s.CanceledByOperator, 6)|bit(s.PivotCancelByOperator, 7))
+				bit(s.LostUntil == overdue, 5)|bit(s.CanceledByOperator, 6)|bit(s.PivotCancelByOperator, 7),
+			bit(s.FailedWithCreate && w.hasLastingDebt(e), 0)) // no rule reads it for other sagas
 		for _, d := range w.b.plans[e] {
 			for dir := range directions {
 				out = w.encodeStep(out, stepOf(s, d, dir))
@@ -311,7 +312,8 @@ func (w *world) decodeJournal(in string) (sagas []*saga.Saga, cancelMarker int64
 		s.CanceledByOperator = in[1]>>6&1 != 0
 		s.PivotCancelByOperator = in[1]>>7 != 0
 		s.CanceledBeforePivotDue = cancelFlags>>(1+e)&1 != 0
-		in = in[2:]
+		s.FailedWithCreate = in[2] != 0
+		in = in[3:]
 		steps := make([]saga.Step, 0, 2*len(w.b.plans[e]))
 		s.Steps = make([]*saga.Step, 0, cap(steps))
 		for dir := range directions {

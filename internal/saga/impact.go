@@ -34,6 +34,8 @@ type Work struct {
 	// InDoubt reports whether the step may already have taken effect. During compensation, such a
 	// do step is undone if it has.
 	InDoubt bool
+	// NoUndo reports whether a call that is in doubt during compensation would stay in effect instead.
+	NoUndo bool
 	// Manual is the reason that an operator has to act, if any.
 	Manual string
 	// Compensating reports whether the saga is being compensated, or has been.
@@ -81,7 +83,7 @@ func (a *Aggregate) ApplyWithImpact(env Env, transition func() error) (Impact, e
 		known[w] = true
 	}
 	after, blockers := a.outlook(env)
-	impact := Impact{Consequences: slices.Concat(a.consequencesSince(env, old), a.attemptsParkedSince(old))}
+	impact := Impact{Consequences: slices.Concat(a.consequencesSince(env, old), a.attemptsParkedSince(old), a.callsUncoveredSince(old))}
 	var added []Work
 	for _, w := range after {
 		if !known[w] {
@@ -201,6 +203,7 @@ func (s *Saga) workOf(t *Step) Work {
 	w := Work{Saga: s.ID, Dest: t.Dest, Dir: t.Dir, InDoubt: t.InDoubt(), Compensating: !s.isForward(), asleep: t.Asleep}
 	if t.Dir == Do {
 		w.InDoubt = t.InDoubt() || w.Compensating // otherwise it would have been abandoned
+		w.NoUndo = w.Compensating && t.Rules.UndoNone
 		return w
 	}
 	w.since = s.Step(t.Dest, Do).Since

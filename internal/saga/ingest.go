@@ -154,7 +154,7 @@ func (a *Aggregate) isCanceledOnArrival(s *Saga) bool {
 	// If the cancel had been applied, s would be the only saga left for it to cover. Otherwise a
 	// pivot has protected the lifecycle, or the create that s would duplicate, and s shares their
 	// fate.
-	covered := coveredBy(a.lifecycleOf(s), a.CancelLimit)
+	covered := a.coveredBy(a.lifecycleOf(s), a.CancelLimit)
 	return len(covered) <= 1 && a.liveCreateBeside(s) == nil
 }
 

@@ -223,6 +223,27 @@ func notice(d int) func(*bounds) {
 	}
 }
 
+// A refund that a cancel has dropped needs action if the payment stays in effect.
+func TestLifecycle_RevivesDroppedDebt(t *testing.T) {
+	t.Parallel()
+	returned := func(plan []int, changes ...func(*bounds)) bounds {
+		isOwed := func(b *bounds) {
+			b.rules[refund] = b.rules[authorize]
+			b.rules[refund].After = []string{destName(authorize)}
+			b.rules[refund].ParkRejections = true
+			b.rules[refund].UndoNone = true
+		}
+		return lifecycle([][]int{{authorize}, plan}, nil, append(changes, isOwed))
+	}
+	checkAll(t, map[string]bounds{
+		"sent or skipped":     returned([]int{refund}, resolutions(2), retries(1)),
+		"1 fault":             returned([]int{refund}, faults(1), resolutions(1), retries(1)),
+		"compensated again":   returned([]int{refund}, resolutions(1), compensations(1)),
+		"beside another call": returned([]int{label, refund}, resolutions(1), retries(1)),
+		"an operator cancels": returned([]int{refund}, operatorCancels, compensations(1), resolutions(1), retries(1)),
+	})
+}
+
 // Undoing a create undoes its lifecycle, including the events that do not precede the cancel.
 func TestT01_UndoneCreateUndoesItsLifecycle(t *testing.T) {
 	t.Parallel()

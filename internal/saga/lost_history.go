@@ -36,7 +36,7 @@ func (p LostPeriod) IsZero() bool { return p.Until == 0 }
 // record remains. Its undo steps start in doubt (G3).
 func (a *Aggregate) CancelInDoubt(env Env, limit int64, reason string, lost LostPeriod) {
 	delayed := a.stepsUnsentDuring(env, lost)
-	for _, s := range coveredBy(a.Sagas, limit) {
+	for _, s := range a.coveredBy(a.Sagas, limit) {
 		if s.LostUntil < lost.Until {
 			s.markInDoubt(env, lost, delayed)
 		}

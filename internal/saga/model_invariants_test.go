@@ -365,6 +365,7 @@ func (w *world) checkScope(stands func(*saga.Saga) bool) {
 		}
 		shipped = shipped || (w.isPivotEvent(s) || s.Kind == saga.ExtraCreate && w.canceled) && isForward(s)
 		switch {
+		case stands(s) && w.mayOweDespiteUndo(s):
 		case w.cancels(s) && stands(s):
 			w.checkProtected(s)
 		case compensatedCreate && stands(s) && !shipped && !w.mayFollowUndoneCreate(s):
@@ -416,6 +417,7 @@ func (w *world) checkEnd(s *saga.Saga, e int) {
 			w.violate("G9: e%d is COMPLETED before %s has consumed it", e+1, destName(d))
 		case s.State == saga.Completed && w.b.reversals && !t.State.Terminal() && t.Seq == 0:
 			w.violate("G9: e%d is COMPLETED although its success at %s was withdrawn", e+1, destName(d))
+		case s.State == saga.Completed && w.undid[e][d] > 0 && w.mayOweDespiteUndo(s): // it was undone before it was revived
 		case s.State == saga.Completed && t.State.Terminal() && !w.isRedone(s,
 			d) && !standing && !skipped && !t.Rules.IgnoreRejections:
 			w.violate("G9: e%d is COMPLETED without its effect at %s", e+1, destName(d))

@@ -18,6 +18,7 @@ func (w *world) checkStatus() {
 	}
 	status := w.agg.Status(w.env())
 	for _, s := range w.agg.Sagas {
+		w.checkDroppedDebts(s)
 		if status == wording.Undone && s.Kind != saga.Canceling {
 			w.checkUndone(s)
 		}

@@ -63,3 +63,42 @@ func (w *world) checkLaterAttempt(e, d, dir int) {
 		}
 	}
 }
+
+// checkDroppedDebts checks that a finished order has not lost an owed call without an undo, if the API keeps an effect that
+// the call builds on. Only an operator who has been asked about the call may drop it.
+func (w *world) checkDroppedDebts(s *saga.Saga) {
+	e := eventIndex(s)
+	hasOwnCause := w.rejected(s) || w.compensated[e]
+	if s.Kind != saga.Change || s.State != saga.Compensated || s.OutlivesCreate || w.isPivotEvent(s) || hasOwnCause {
+		return
+	}
+	for _, d := range w.b.plans[e] {
+		if !w.rules[d].ParkRejections || !w.rules[d].UndoNone || w.isLive(e, d) || stepOf(s, d, do).State == saga.Skipped {
+			continue
+		}
+		for _, basis := range w.earlierNames(e, d) {
+			if w.latestLive(e, basis) >= 0 {
+				w.violate("T2: %s is dropped, although %s stays in effect", undoUnit{e, d}, destName(basis))
+			}
+		}
+	}
+}
+
+// mayOweDespiteUndo reports whether s has an owed call without an undo, and an operator has skipped a step of an earlier event.
+func (w *world) mayOweDespiteUndo(s *saga.Saga) bool {
+	e := eventIndex(s)
+	if !s.OutlivesCreate || !w.hasLastingDebt(e) {
+		return false
+	}
+	for earlier := range e {
+		if slices.ContainsFunc(w.b.plans[earlier], func(d int) bool { return w.skippedByOperator(earlier, d) }) {
+			return true
+		}
+	}
+	return false
+}
+
+// hasLastingDebt reports whether event e has a call that parks rejections and has no undo.
+func (w *world) hasLastingDebt(e int) bool {
+	return slices.ContainsFunc(w.b.plans[e], func(d int) bool { return w.rules[d].ParkRejections && w.rules[d].UndoNone })
+}

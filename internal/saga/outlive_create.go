@@ -18,6 +18,7 @@ import "slices"
 //     have not started are decided again without it, and the unsent calls of the others park.
 //   - The service's cancel runs its own steps. After it, so does an event that has only notices,
 //     such as emails; see [Step.IsNotice].
+//   - An event whose owed call was dropped runs again if an effect remains; see dropped_call.go.
 //
 // A saga with parked calls stays RUNNING. The order needs action until an operator retries them,
 // completes them manually, gives them up or compensates their event.
@@ -233,10 +234,14 @@ func (s *Saga) parkWithoutCreate() {
 		isUnsent := t.Epoch == 0 && !t.State.Terminal()
 		staysParked := t.State == Parked && t.Code != ReasonDependencyGivenUp && t.Code != ReasonHistoryLost
 		if s.isNeededForRequiredCall(t) && isUnsent && !staysParked {
-			t.park(ReasonCreateCompensated, "the call may be owed, but the aggregate's create has been undone")
-			t.ExpectBy = 0
+			t.parkWithoutCreate()
 		}
 	}
+}
+
+func (t *Step) parkWithoutCreate() {
+	t.park(ReasonCreateCompensated, "the call may be owed, but the aggregate's create has been undone")
+	t.ExpectBy = 0
 }
 
 // isNeededForRequiredCall reports whether t is a required call, or one runs after it.

@@ -135,7 +135,7 @@ func (a *Aggregate) succeed(env Env, s *Saga, t *Step, r Result) {
 	hasNewID := t.resendHasNewID(r)
 	t.finish(Succeeded, "succeeded")
 	if t.Dir == Undo {
-		if s.isForward() {
+		if s.isForward() && !remained { // only a revived saga goes forward with a remaining undo
 			t.markUndoneByRedo()
 		}
 		a.emitStep(StepUndone, s, t, r.Outcome)

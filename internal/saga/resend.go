@@ -184,11 +184,12 @@ func (a *Aggregate) redo(env Env, s *Saga) (changed bool) {
 			continue
 		}
 		t := s.Step(u.Dest, Do)
+		isForRedo := u.UndoneByRedo || t.UndoMode == UndoNone // a revived saga keeps the undos of its compensation
 		switch {
 		case u.State == Waiting:
 			u.resume(env)
 			changed = true
-		case u.State == Succeeded && t.State == Succeeded && t.Seq == u.Seq:
+		case isForRedo && u.State == Succeeded && t.State == Succeeded && t.Seq == u.Seq:
 			t.reopen(env)
 			t.Seq = 0
 			t.FirstSent = 0

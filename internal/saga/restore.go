@@ -85,6 +85,7 @@ type PublishedCancel struct {
 // The aggregate must already contain the operator actions of the lost period, which the store
 // restores from checkpoints. Restore returns the results that changed a step.
 func (a *Aggregate) Restore(env Env, history PublishedHistory) []RestoredStep {
+	history.Sagas = a.withoutRevokedCompensations(history.Sagas)
 	current := a.currentResults(history.Steps)
 	restored := a.applyResults(env, history, current, a.restoreStep)
 	for _, p := range history.Sagas {
@@ -126,7 +127,7 @@ func (a *Aggregate) Restore(env Env, history PublishedHistory) []RestoredStep {
 func (a *Aggregate) restoreCancel(env Env, p PublishedCancel) {
 	a.CompareCancelTime(p.Limit, p.WrittenAt)
 	a.admitCancel(p.Limit, p.Reason)
-	covered := coveredBy(a.Sagas, p.Limit)
+	covered := a.coveredBy(a.Sagas, p.Limit)
 
 	// A recovery reads all events before it applies any cancel. A pivot event that follows the
 	// cancel therefore counts only if a checkpoint shows that the cancel met it.
@@ -317,6 +318,9 @@ func (a *Aggregate) abandonPivots(s *Saga) {
 func (a *Aggregate) restoreUndo(env Env, p PublishedStep) *Step {
 	s, t := a.findStep(p.Saga, p.Dest, Do)
 	if t == nil || p.Kind != StepUndone || p.Redo {
+		return nil
+	}
+	if s.OutlivesCreate && s.isForward() && s.Undone(t) { // the saga has been revived since
 		return nil
 	}
 	a.resumeCompensation(env, s, "", "undone before the data loss")

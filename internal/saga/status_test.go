@@ -26,6 +26,7 @@ var shopRules = map[string]*Rules{
 	"points":  {Idempotency: Idempotent},
 	"customs": {Conditional: true, Lookup: true},
 	"export":  {After: []string{"customs"}},
+	"payback": {After: []string{"card"}, ParkRejections: true, UndoNone: true},
 	"refund":  {After: []string{"fee"}, ParkRejections: true},
 }
 

@@ -1,0 +1,97 @@
+package saga
+
+import (
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/ebbline/ebb/internal/wording"
+)
+
+// dropPayback returns an order whose return has restocked its item, and whose payback was rejected and then dropped by
+// cancel. The undo of the seat is rejected, and that of the card waits for it.
+func dropPayback(t *testing.T, cancel func(o *shopOrder, first *Saga)) (o *shopOrder, first, returned *Saga) {
+	o = newShopOrder(t)
+	first = o.write(Create, 1, "card", "seat")
+	returned = o.write(Change, 2, "points", "payback")
+	o.answer(first, "card", Do, OutcomeSucceeded)
+	o.answer(first, "seat", Do, OutcomeSucceeded)
+	o.answer(returned, "payback", Do, OutcomeRejected)
+	o.run(wording.NeedsAction, "do points")
+	cancel(o, first)
+	o.startNext()
+	o.answer(returned, "points", Undo, OutcomeSucceeded)
+	o.answer(first, "seat", Undo, OutcomeRejected)
+	require.Equal(t, Compensated, returned.State)
+	return o, first, returned
+}
+
+func cancelByService(o *shopOrder, _ *Saga) { o.Cancel(o.env, CancelLimit(3), "canceled") }
+
+func TestDroppedCall_ParksIfItsBasisRemains(t *testing.T) {
+	t.Parallel()
+	cancels := map[string]func(*shopOrder, *Saga){
+		"service": cancelByService,
+		"operator, then service": func(o *shopOrder, first *Saga) {
+			require.NoError(o.t, o.CancelByOperator(o.env, first.ID, "asked"))
+			cancelByService(o, first)
+		},
+	}
+	keeps := map[string]func(*shopOrder, *Saga) error{
+		"stop": func(o *shopOrder, first *Saga) error { return o.StopUndo(o.env, first.ID, "seat", "used") },
+		"skip": func(o *shopOrder, first *Saga) error {
+			require.NoError(o.t, o.SkipStep(o.env, first.ID, "seat", Undo, "used"))
+			return o.SkipStep(o.env, first.ID, "card", Undo, "used")
+		},
+	}
+	for by, cancel := range cancels {
+		for name, keep := range keeps {
+			t.Run(by+", "+name, func(t *testing.T) {
+				t.Parallel()
+				o, first, returned := dropPayback(t, cancel)
+				impact, err := o.ApplyWithImpact(o.env, func() error { return keep(o, first) })
+				require.NoError(t, err)
+				require.Contains(t, impact.Consequences, Consequence{Kind: CallMayBeOwed, Saga: returned.ID, Dest: "payback"})
+				o.run(wording.NeedsAction)
+				require.NotZero(t, returned.Step("payback", Do).Since, "the rejected key is not used again")
+
+				o.Cancel(o.env, CancelLimit(4), "canceled again")
+				require.True(t, returned.Step("payback", Do).isParkedWithoutCreate())
+				require.NoError(t, o.RetryAndPark(o.env, returned.ID, "payback", Do))
+				o.run(wording.PartlyUndone, "do payback")
+			})
+		}
+	}
+}
+
+func TestDroppedCall_StaysDroppedIfAnUndoCoversIt(t *testing.T) {
+	t.Parallel()
+	o, first, _ := dropPayback(t, cancelByService)
+	require.NoError(t, o.SkipStep(o.env, first.ID, "seat", Undo, "used"))
+	o.run(wording.PartlyUndone, "undo card")
+}
+
+func TestDroppedCall_OperatorHasTheLastWord(t *testing.T) {
+	t.Parallel()
+	o, first, returned := dropPayback(t, cancelByService)
+	require.NoError(t, o.StopUndo(o.env, first.ID, "seat", "used"))
+	require.NoError(t, o.Compensate(o.env, returned.ID, "not owed"))
+	o.run(wording.PartlyUndone)
+}
+
+func TestDroppedCall_SurvivesRestore(t *testing.T) {
+	t.Parallel()
+	o, first, returned := dropPayback(t, cancelByService)
+	history := PublishedHistory{
+		Steps: []PublishedStep{{Saga: returned.ID, Dest: "points", Kind: StepUndone}, {Saga: returned.ID, Dest: "payback", Kind: StepFailed}},
+		Sagas: []PublishedSaga{
+			{ID: returned.ID, Kind: CompensationRequested},
+			{ID: returned.ID, Kind: SagaCompensated, Revision: returned.Revision},
+		},
+		Cancels: []PublishedCancel{{Limit: CancelLimit(3)}},
+	}
+	require.NoError(t, o.StopUndo(o.env, first.ID, "seat", "used"))
+	o.Restore(o.env, history)
+	o.run(wording.NeedsAction)
+	require.Equal(t, Parked, returned.Step("payback", Do).State)
+}
