@@ -87,6 +87,7 @@ func (x *explainer) annotateStep(t *sagastore.StepView) {
 	f := x.factsOf(*t)
 	t.Status, t.Headline = f.describe()
 	t.Headline.Effect = effectOf(*t, x.saga, f.labels)
+	t.MoneyHeld = moneyHeld(*t, x.saga, f.labels)
 	if t.State.Terminal() && !t.HasConflict() {
 		switch {
 		case hasResultToRecord(*t):

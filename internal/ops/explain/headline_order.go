@@ -100,19 +100,8 @@ func effectWithoutCreateHeadline(v sagastore.SagaView) wording.Headline {
 	return wording.Headline{
 		Title:  wording.PartlyUndone.Title(),
 		Detail: "The " + Noun([]string{v.Aggregate.Type}) + " was undone, but its " + v.EventType + " event stands",
-		Effect: strings.Join(effects, ", and "),
+		Effect: strings.Join(effects, effectSeparator),
 	}
-}
-
-// headlineAmong returns the headline of v, and says whose effect it names if the aggregate has been created again
-// since. The amount shown beside a headline is that of the latest create.
-func headlineAmong(v sagastore.SagaView, sagas []sagastore.SagaView) wording.Headline {
-	h := v.Headline
-	latest := CreateOf(sagas[len(sagas)-1], sagas)
-	if h.Effect != "" && latest != nil && latest.Version > v.Version {
-		h.Effect += " for an earlier " + Noun([]string{v.Aggregate.Type}) + " with this ID"
-	}
-	return h
 }
 
 func hasSucceeded(t sagastore.StepView) bool {
@@ -229,6 +218,9 @@ func (f sagaFacts) waitingFor(t sagastore.StepView) wording.Headline {
 	if delaysCancel(f.SagaView, t) {
 		h.Title = "Cancel waiting for " + t.Dest
 	}
+	if IsUndoing(f.SagaView) {
+		h.Effect = f.withMoneyHeld(h.Effect)
+	}
 	if IsUndoing(f.SagaView) || f.CancelWaits || withholdsUndo(t) {
 		h.Effect = cmp.Or(f.amountInEffect(), h.Effect)
 	}
@@ -304,7 +296,7 @@ func (f sagaFacts) partlyCompleted() wording.Headline {
 		}
 	}
 	return wording.Headline{
-		Title: wording.PartlyCompleted.Title(), Detail: "An operator gave up on " + wording.List(calls), Effect: strings.Join(effects, ", and "),
+		Title: wording.PartlyCompleted.Title(), Detail: "An operator gave up on " + wording.List(calls), Effect: strings.Join(effects, effectSeparator),
 	}
 }
 
@@ -326,7 +318,7 @@ func (f sagaFacts) partlyUndone() wording.Headline {
 			h.Effect = t.Headline.Effect
 		default:
 			h.Detail = "An operator skipped several steps"
-			h.Effect += ", and " + t.Headline.Effect
+			h.Effect += effectSeparator + t.Headline.Effect
 		}
 	}
 	return h
@@ -376,7 +368,7 @@ func (f sagaFacts) amountInEffect() string {
 	}
 	for _, t := range slices.Backward(f.Steps) {
 		if t.Amount != "" {
-			return t.Amount + " is still " + f.labels[t.Dest].Effect
+			return t.MoneyHeld
 		}
 	}
 	return ""

@@ -78,6 +78,9 @@ type StepExplanation struct {
 	Error string
 	// Amount is the value, such as "612.50 EUR", to which the effect label of a do step's destination is known to apply now.
 	Amount string
+	// MoneyHeld says that a do step with an effect label is in effect, as in "612.50 EUR is still charged". It names the
+	// destination instead if the amount is unknown.
+	MoneyHeld string
 	// Blocks is the type of a later event that waits for a parked or sleeping step.
 	Blocks string
 }
