@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/ebbline/ebb/internal/destinations/render"
+	"github.com/ebbline/ebb/internal/parse/apierror"
 	"github.com/ebbline/ebb/internal/saga"
 	"github.com/ebbline/ebb/internal/store/sagastore"
 	"github.com/ebbline/ebb/internal/wording"
@@ -18,6 +20,7 @@ func Notes(sagas ...sagastore.SagaView) []string {
 	if IsUndoing(v) && trigger.Clause() != v.Headline.Clause() {
 		notes = append(notes, trigger.Clause())
 	}
+	notes = append(notes, handlerMessageNotes(v)...)
 	step := sagastore.StepView{Step: &saga.Step{}}
 	var headlineSaysSo bool // that a cancel is waiting
 	if t := DecidingStep(v); t != nil {
@@ -47,6 +50,20 @@ func Notes(sagas ...sagastore.SagaView) []string {
 	notes = append(notes, missingCallNotes(sagas, v)...)
 	notes = append(notes, repeatsNote(sagas, v))
 	return slices.DeleteFunc(notes, func(note string) bool { return note == "" })
+}
+
+// handlerMessageNotes quotes the message of each final rejection that a Go handler has given a code, because a headline has
+// only the code. The message of an unfinished step is its Diagnosis.
+func handlerMessageNotes(v sagastore.SagaView) []string {
+	var notes []string
+	for _, t := range v.Steps {
+		code := t.Failure.Name
+		hasCode := t.Failure.Code == saga.ReasonHandlerError && code != "" && code != render.Mask && !apierror.IsQuote(code)
+		if t.State == saga.Rejected && hasCode && t.Reason != "" && t.Reason != code {
+			notes = append(notes, "The message from "+t.Dest+" was "+apierror.OfHandler("", t.Reason))
+		}
+	}
+	return notes
 }
 
 // scheduledCallNote names the next call that waits for its delay, unless the headline does. It may return "". An operator

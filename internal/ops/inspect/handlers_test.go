@@ -280,3 +280,14 @@ func reportAfterLookup(t *testing.T, find func() error) string {
 
 	return in.report()
 }
+
+func TestHandlerRejection_IsQuotedBesideItsCode(t *testing.T) {
+	t.Parallel()
+	in := newIncident(t)
+	in.rejectOrder("a", consumers.WithCode("balance_too_low", errors.New("top up 20.00 first")))
+
+	why, err := inspect.WhySagas(t.Context(), in.StatusConfig, in.sagas("a"))
+	require.NoError(t, err)
+	require.Contains(t, why.Why, "balance_too_low")
+	require.Contains(t, why.Why, "The message from pay was “top up 20.00 first”.")
+}

@@ -1,8 +1,11 @@
 package inspect
 
 import (
+	"bytes"
 	"context"
+	"encoding/json"
 	"slices"
+	"strings"
 
 	"github.com/ebbline/ebb/internal/saga"
 	"github.com/ebbline/ebb/internal/store/sagastore"
@@ -40,8 +43,17 @@ func (a *Explanation) addUndoOutputs(ctx context.Context, cfg StatusConfig, saga
 	}
 	undos = slices.DeleteFunc(undos, func(undo StepResult) bool { return len(responses[undo].Body) == 0 })
 	for _, undo := range undos[:min(len(undos), maxUndoOutputs)] {
-		output := truncate(string(responses[undo].Body), maxUndoOutputLength)
+		output := truncate(oneLine(responses[undo].Body), maxUndoOutputLength)
 		a.Notes = append(a.Notes, "The "+labels[undo.Destination].UndoNoun()+" at "+undo.Destination+" returned "+output)
 	}
 	return nil
+}
+
+// oneLine removes the layout from an output, which an operator may have recorded from a file.
+func oneLine(output []byte) string {
+	var compact bytes.Buffer
+	if err := json.Compact(&compact, output); err != nil {
+		return strings.Join(strings.Fields(string(output)), " ")
+	}
+	return compact.String()
 }
