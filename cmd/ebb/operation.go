@@ -102,6 +102,9 @@ func printItems(w io.Writer, o bulk.Progress) {
 	}
 	for _, i := range o.Examples {
 		step := strings.TrimSpace(i.Destination + " " + i.Direction + " " + words(i.State))
+		if i.State == "SUCCEEDED" {
+			step += ", but more is left to you"
+		}
 		fmt.Fprintf(w, "  %s %s: %s: %s\n", i.Aggregate, escape(wording.Shorten(i.AggregateID)), step, escape(wording.Shorten(i.Reason)))
 		if i.State == "FAILED" && o.LeftToOperator() > 0 {
 			why := suggest.Why(sagastore.Key{Type: i.Aggregate, ID: i.AggregateID}.String())

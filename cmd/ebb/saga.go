@@ -137,8 +137,16 @@ func (c *sagaShowCmd) Run(e *env) error {
 	if err := annotateSagas(e.ctx, r, sagas, !c.Calls && !e.json); err != nil {
 		return err
 	}
+	key := sagas[0].Key()
+	undelivered, err := inspect.UndeliveredEvents(e.ctx, inspectConfig(r.Env, r.Store), []sagastore.Key{key})
+	if err != nil {
+		return err
+	}
 	return printList(e, sagas, func(w io.Writer, sagas []sagastore.SagaView) {
 		printMatch(w, c.ID, target)
+		if event, exists := undelivered[key]; exists {
+			printUndelivered(w, key, event)
+		}
 		printSagas(w, sagas)
 	})
 }

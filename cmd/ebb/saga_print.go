@@ -26,6 +26,14 @@ func printMatch(w io.Writer, ref string, t inspect.Target) {
 	fmt.Fprintf(w, "%s matched an %s in %s %s\n\n", escape(ref), location, t.Key.Type, escape(t.Key.ID))
 }
 
+// printUndelivered prints an event of an aggregate that is a dead letter, and therefore has no saga.
+func printUndelivered(w io.Writer, key sagastore.Key, event inspect.UndeliveredEvent) {
+	fmt.Fprintf(w, "%s %s  %s\n", key.Type, escape(key.ID), escape(event.Headline.String()))
+	printLine(w, "  ", "reason", event.Reason)
+	printFix(w, "  ", event.Fix)
+	fmt.Fprintln(w)
+}
+
 // printSagas prints sagas with their steps, attempts and wait reasons.
 func printSagas(w io.Writer, sagas []sagastore.SagaView) {
 	for i, s := range sagas {

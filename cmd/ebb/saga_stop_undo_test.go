@@ -59,3 +59,37 @@ func TestSagaStopUndo(t *testing.T) {
 	c.call("points", saga.Undo, undoableSuccess)
 	require.Regexp(t, `(?s)Created again after a partial undo.*ebb saga undo .*ebb saga retry `, why())
 }
+
+func TestSagaStopUndo_SucceedsBesideAnotherRefusedUndo(t *testing.T) {
+	t.Parallel()
+	c := newRefusedVoidFixture(t)
+	c.call("points", saga.Undo, saga.Result{Outcome: saga.OutcomeRejected, Status: 409, Reason: "spent"})
+
+	status, stdout, stderr := ebb(t, "saga", "stop-undo", "order/1", "ticket", "--reason", "scanned", "--yes", "--wait",
+		"--dsn", c.dsn, "--registry", c.kafka.Registry())
+	require.Equal(t, exitOK, status, stderr)
+	require.Contains(t, stdout, "1 succeeded, 0 failed")
+	require.Contains(t, stdout, "points undo needs action")
+}
+
+func TestSagaCancel_PromisesNoUndoForCallWithoutOne(t *testing.T) {
+	t.Parallel()
+	c := newWhyFixture(t)
+	c.apply("deliver", schemas.EventOrderCreated, "", saga.Rules{UndoNone: true, ParkRejections: true})
+	c.ingest("deliver", schemas.EventOrderCreated, "1", 1)
+	c.call("deliver", saga.Do, saga.Result{Outcome: saga.OutcomeUnknown})
+
+	status, stdout, stderr := ebb(t, "saga", "cancel", "order/1", "--dry-run", "--dsn", c.dsn)
+	require.Equal(t, exitOK, status, stderr)
+	require.Regexp(t, `deliver +in doubt, may stay +1 .*stays in effect if it happened`, stdout)
+}
+
+func TestSagaShow_NamesUndeliveredEvent(t *testing.T) {
+	t.Parallel()
+	c := newWhyFixture(t)
+	c.apply("billing", "OrderChanged", "", saga.Rules{})
+	c.ingest("crm", schemas.EventOrderCreated, "1", 1)
+	c.holdEvent("OrderChanged", "1")
+
+	require.Contains(t, c.read("saga", "show", "order/1"), "is dead letter 1")
+}

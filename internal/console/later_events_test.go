@@ -17,7 +17,7 @@ func TestCancelPreview_TellsOfLaterEvents(t *testing.T) {
 		"kept":    "Its call to to-booking stays in effect, because it has no undo. booking/kept",
 		"undone":  "Its call to to-booking is undone. booking/undone",
 		"unsent":  "Its call to to-booking is never made. booking/unsent",
-		"unknown": "Its call to to-booking may have taken effect, and any undo then follows. booking/unknown",
+		"unknown": "Its call to to-booking may have taken effect, and is undone if so. booking/unknown",
 	}
 	for id, outcome := range map[string]saga.Outcome{
 		"kept": saga.OutcomeSucceeded, "undone": saga.OutcomeSucceeded, "unsent": saga.OutcomeNotSent, "unknown": saga.OutcomeUnknown,
@@ -38,4 +38,18 @@ func TestCancelPreview_TellsOfLaterEvents(t *testing.T) {
 	}
 	require.Contains(t, b.get("/api/plan?action=cancel&id=booking/undone").text,
 		`"laterEvents":[{"type":"changed","effect":"its call to to-booking is undone","events":1,"aggregates":["booking/undone"]}]`)
+}
+
+func TestCancelPreview_TellsOfDeadLetters(t *testing.T) {
+	t.Parallel()
+	b := setup(t)
+	b.addSource("trip", guestFacts)
+	page := b.consume("trip/7", 1, `{}`, saga.OutcomeSucceeded)
+	other := b.consume("trip/8", 1, `{}`, saga.OutcomeSucceeded)
+	b.addDeadLetter("trip", "7", "deliverd", `{}`)
+
+	const sentence = "The later event deliverd has happened. It is an undelivered dead letter"
+	require.Contains(t, textOf(b.get(page+"/cancel").text), sentence)
+	require.Contains(t, textOf(b.get("/operations/new?action=cancel&source=trip").text), sentence)
+	require.NotContains(t, b.get(other+"/cancel").text, "deliverd")
 }

@@ -63,7 +63,8 @@ func (t *planTable) callsOf(step bulk.PlannedStep) []string {
 		return []string{undo}
 	case bulk.UndoAndDo:
 		return []string{undo, do}
-	case bulk.AlreadyDone, bulk.Reclassify, bulk.Manual, bulk.Record, bulk.Skip, bulk.Unchanged, bulk.StaysInDoubt, bulk.StaysInEffect:
+	case bulk.AlreadyDone, bulk.Reclassify, bulk.Manual, bulk.Record, bulk.Skip, bulk.Unchanged, bulk.StaysInDoubt, bulk.StaysInEffect,
+		bulk.MayStay:
 	}
 	return nil
 }
@@ -137,6 +138,8 @@ func (t *planTable) cellOf(step bulk.PlannedStep) planCell {
 		return planCell{Text: wording.Capitalize(calls) + " later", Caution: true}
 	case bulk.InDoubt, bulk.UndoInDoubt:
 		return planCell{Text: "Check, then " + calls, Caution: true}
+	case bulk.MayStay:
+		return planCell{Text: "May stay in effect", Caution: true}
 	case bulk.Reclassify:
 		return planCell{Text: "Apply the new rules"}
 	case bulk.Manual:

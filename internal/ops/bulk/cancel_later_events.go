@@ -1,10 +1,12 @@
 package bulk
 
 import (
+	"cmp"
 	"context"
 	"slices"
 	"strings"
 
+	"github.com/ebbline/ebb/internal/ops/inspect"
 	"github.com/ebbline/ebb/internal/saga"
 	"github.com/ebbline/ebb/internal/store/sagastore"
 	"github.com/ebbline/ebb/internal/wording"
@@ -64,6 +66,29 @@ func (p *planner) addLaterEvents(ctx context.Context, cancels []sagastore.Releas
 			p.addLaterEvent(s.EventType, effect, p.aggregates[cancel.Saga])
 		}
 	}
+	return p.addUndeliveredEvents(ctx, cancels)
+}
+
+// addUndeliveredEvents lists the dead letters of the canceled aggregates. An operator who knows of an undelivered
+// delivery may not want to refund its order.
+func (p *planner) addUndeliveredEvents(ctx context.Context, cancels []sagastore.Released) error {
+	var keys []sagastore.Key
+	for _, cancel := range cancels {
+		if !p.skipped[cancel.SelectedStep] {
+			keys = append(keys, p.aggregates[cancel.Saga])
+		}
+	}
+	events, err := inspect.UndeliveredEvents(ctx, p.cfg, keys)
+	if err != nil {
+		return err
+	}
+	const effect = "it is an undelivered dead letter, so this preview does not take it into account; check it before you cancel"
+	for _, key := range keys {
+		if event, exists := events[key]; exists {
+			p.addLaterEvent(cmp.Or(event.Type, "(unknown type)"), effect, key)
+			delete(events, key) // an aggregate may have a second cancel
+		}
+	}
 	return nil
 }
 
@@ -106,8 +131,10 @@ func describeLaterEvent(s *saga.Saga, undone bool, work []saga.Work) string {
 			fate = "stays in effect, because it has no undo"
 		case t.State == saga.Succeeded:
 			fate = "is already being undone or given up"
+		case at >= 0 && work[at].NoUndo:
+			fate = "stays in effect if it happened, because it has no undo"
 		case at >= 0:
-			fate = "may have taken effect, and any undo then follows"
+			fate = "may have taken effect, and is undone if so"
 		default:
 			fate = "is never made"
 		}

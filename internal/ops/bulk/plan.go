@@ -37,6 +37,7 @@ const (
 	Repeat      Effect = "call, without undo" // the earlier call stays in effect
 	InDoubt     Effect = "in doubt"           // looked up, or resent under the same key
 	UndoInDoubt Effect = "in doubt, may undo" // like InDoubt, for an undo or for a call that is undone if it took effect
+	MayStay     Effect = "in doubt, may stay" // like InDoubt, for a call without an undo whose saga is compensated
 	Reclassify  Effect = "reclassify"         // the latest rules apply to the stored response
 	Manual      Effect = "manual"             // the aggregate is affected, but this part is not undone automatically
 	Record      Effect = "record"             // an operator's resolution is stored
@@ -422,7 +423,7 @@ func (p *planner) seconds(ctx context.Context, items, rate int) (int64, error) {
 	calls := map[string]int{}
 	for _, entry := range p.plan.Steps {
 		switch entry.Effect {
-		case Call, Undo, UndoLater, InDoubt, UndoInDoubt:
+		case Call, Undo, UndoLater, InDoubt, UndoInDoubt, MayStay:
 			calls[entry.Destination] += entry.Steps
 		case UndoAndDo:
 			calls[entry.Destination] += 2 * entry.Steps

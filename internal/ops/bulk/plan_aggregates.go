@@ -120,7 +120,7 @@ func (p Plan) Transfer(ctx context.Context, pool *pgxpool.Pool, labels map[strin
 				transfer.Noun = label.Do
 			case Undo:
 				transfer.Noun = label.Undo
-			case UndoLater, UndoAndDo, InDoubt, UndoInDoubt, Reclassify:
+			case UndoLater, UndoAndDo, InDoubt, UndoInDoubt, MayStay, Reclassify:
 				return Transfer{}, nil
 			case AlreadyDone, Manual, Record, Skip, Unchanged, StaysInDoubt, StaysInEffect:
 				continue

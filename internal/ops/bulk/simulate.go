@@ -149,6 +149,9 @@ func describeWork(w saga.Work) PlannedStep {
 	switch {
 	case w.Manual != "":
 		entry.Effect = Manual
+	case w.NoUndo:
+		entry.Effect = MayStay
+		entry.Reason = "the call has no undo, so it stays in effect if it happened"
 	case w.Dir == saga.Do && w.Blocker.Parked:
 		entry.Effect = UndoInDoubt
 		entry.Reason = reasonNeedsAnswer

@@ -125,6 +125,7 @@ func failBlockedItems(ctx context.Context, views *sagastore.Views, items map[sag
 
 // TrackSagas tracks the sagas of a plan that is executed without an operation, by Decision.Apply or
 // ReleaseHold. A saga succeeds when it finishes or falls asleep, and fails when it requires operator action.
+// A skip cannot fail, so its item is among the examples if another step requires action.
 // TrackSagas may return ErrNoPlan.
 func TrackSagas(ctx context.Context, pool *pgxpool.Pool, store *sagastore.Store, plan string) (Tracker, error) {
 	h, encoded, err := load(ctx, pool, plan)
@@ -144,8 +145,46 @@ func TrackSagas(ctx context.Context, pool *pgxpool.Pool, store *sagastore.Store,
 		if err != nil {
 			return Progress{}, err
 		}
+		if h.Action == Decide && len(items) == 1 {
+			if err := acceptSkip(ctx, store.Views, planned[0], &items[0]); err != nil {
+				return Progress{}, err
+			}
+		}
 		return progressOf(h, items), nil
 	}, nil
+}
+
+// acceptSkip marks a decision's finished item as succeeded if its step has been given up, because nothing that follows can
+// make that fail. The item's reason then says what still needs action in its aggregate.
+func acceptSkip(ctx context.Context, views *sagastore.Views, decided planItem, item *Item) error {
+	if decided.Destination == "" || item.State == "RELEASED" {
+		return nil
+	}
+	dir, err := saga.ParseDirection(decided.Direction)
+	if err != nil {
+		return err
+	}
+	id := saga.ID(decided.Saga)
+	aggregates, _, err := views.Snapshot(ctx, []saga.ID{id})
+	if err != nil {
+		return err
+	}
+	a := aggregates[id]
+	if a == nil {
+		return nil
+	}
+	if t := a.Find(id).Step(decided.Destination, dir); t == nil || t.State != saga.Skipped {
+		return nil
+	}
+	var open []string
+	for _, s := range a.Sagas {
+		if s.Attention != "" {
+			open = append(open, s.Attention)
+		}
+	}
+	item.State = "SUCCEEDED"
+	item.Reason = strings.Join(open, "; ")
+	return nil
 }
 
 // deadLetterCountsSQL counts the open dead letters among some, and the delayed outcomes among those.
@@ -187,6 +226,9 @@ func progressOf(h Header, items []Item) Progress {
 		switch item.State {
 		case "SUCCEEDED":
 			p.Succeeded++
+			if item.Reason != "" {
+				p.Examples = append(p.Examples, item)
+			}
 		case "FAILED":
 			p.Failed++
 			if len(p.Examples) < maxExamples {

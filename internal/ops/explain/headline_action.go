@@ -173,6 +173,8 @@ func (w stepWords) retry() (title, description string) {
 		return title, "First " + impedimentRemedy(t.Failure) + ". Then retry. Ebb resends only if that is safe."
 	case isReclassifiable(t):
 		return title, "Add a result rule for the response, then retry. Ebb applies the latest rules, and resends only if that is safe."
+	case t.Dir == saga.Do && w.saga.State.BeingCompensated() && t.Rules.UndoNone:
+		return title, "Ebb finds out whether the " + w.noun() + " took effect. It has no undo, so it stays in effect if so."
 	case t.Dir == saga.Do && w.saga.State.BeingCompensated():
 		return title, "Ebb finds out whether the " + w.noun() + " took effect, and undoes it if so."
 	}
@@ -240,7 +242,7 @@ func (w stepWords) acceptance(outcome saga.Outcome) (title, description string) 
 func (w stepWords) afterAcceptance(succeeded bool) string {
 	undoing := w.saga.State != saga.Running && w.saga.State != saga.Completed
 	switch t := w.step; {
-	case succeeded && t.Dir == saga.Do && undoing:
+	case succeeded && t.Dir == saga.Do && undoing && !t.Rules.UndoNone:
 		return "Ebb records the step as done, and then undoes it."
 	case succeeded:
 		return "Ebb records the step as done."
