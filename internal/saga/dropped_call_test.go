@@ -83,7 +83,10 @@ func TestDroppedCall_SurvivesRestore(t *testing.T) {
 	t.Parallel()
 	o, first, returned := dropPayback(t, cancelByService)
 	history := PublishedHistory{
-		Steps: []PublishedStep{{Saga: returned.ID, Dest: "points", Kind: StepUndone}, {Saga: returned.ID, Dest: "payback", Kind: StepFailed}},
+		Steps: []PublishedStep{
+			{Saga: returned.ID, Dest: "points", Kind: StepUndone},
+			{Saga: returned.ID, Dest: "payback", Kind: StepFailed},
+		},
 		Sagas: []PublishedSaga{
 			{ID: returned.ID, Kind: CompensationRequested},
 			{ID: returned.ID, Kind: SagaCompensated, Revision: returned.Revision},

@@ -296,7 +296,8 @@ func (f sagaFacts) partlyCompleted() wording.Headline {
 		}
 	}
 	return wording.Headline{
-		Title: wording.PartlyCompleted.Title(), Detail: "An operator gave up on " + wording.List(calls), Effect: strings.Join(effects, effectSeparator),
+		Title: wording.PartlyCompleted.Title(), Detail: "An operator gave up on " + wording.List(calls),
+		Effect: strings.Join(effects, effectSeparator),
 	}
 }
 

@@ -70,5 +70,5 @@ func TestAmounts_OmittedAfterLaterCall(t *testing.T) {
 	// The change may have been a partial refund.
 	in.Play("changed", wording.NeedsAction,
 		event("placed", charge), event("changed", charge), event("canceled", call("pay", "undo", 409, "low")))
-	require.Equal(t, "pay is still in effect", in.list(inspect.Filter{ID: "changed"})[0].Headline.Effect)
+	require.Equal(t, "pay is still in effect (2 events)", in.list(inspect.Filter{ID: "changed"})[0].Headline.Effect)
 }
