@@ -99,9 +99,9 @@ func TestConsole_PreviewsTheSheetAsItIsNow(t *testing.T) {
 		file.preview("chosen-once-more")
 
 		file.returnToForm()
-		file.save("hapened", "ch_1")
+		file.save("hppnd", "ch_1")
 		file.choose()
-		file.preview(`the answer is "hapened"`)
+		file.preview(`the answer is "hppnd"`)
 		b.waitText("main", "the response must be JSON")
 		if hasScripts {
 			b.checkPage("sheet-mistakes")

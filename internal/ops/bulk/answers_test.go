@@ -235,10 +235,10 @@ func (b *bundle) csvSheet(rows ...string) Selection {
 func TestSheet_NamesMistakesOfReadingAndPlanningTogether(t *testing.T) {
 	t.Parallel()
 	b := setupCharges(t, 4)
-	s := b.csvSheet("1,happened,{}", "2,hapened,", "q123,rejected,", "3,rejected,", "4,happened,ch_4")
+	s := b.csvSheet("1,happened,{}", "2,hppnd,", "q123,rejected,", "3,rejected,", "4,happened,ch_4")
 	_, err := Preview(t.Context(), b.config(), s, 0, nil)
 	require.ErrorIs(t, err, sheet.ErrInvalid)
-	require.Regexp(t, `:\nline 2: .*needs a value.*\nline 3: .*hapened.*\nline 4: .*"q123" is unknown.*\nline 6: .*JSON.*$`, err.Error())
+	require.Regexp(t, `:\nline 2: .*needs a value.*\nline 3: .*hppnd.*\nline 4: .*"q123" is unknown.*\nline 6: .*JSON.*$`, err.Error())
 	require.Zero(t, b.count("SELECT count(*) FROM ebb.plans"))
 
 	_, err = Preview(t.Context(), b.config(), b.csvSheet("q123,rejected,"), 0, nil)

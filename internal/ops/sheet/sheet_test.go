@@ -103,7 +103,7 @@ func TestRead_RefusesWhatItWouldHaveToGuess(t *testing.T) {
 func TestRead_NamesEveryMistake(t *testing.T) {
 	t.Parallel()
 	answers, err := Read(strings.NewReader(`question,answer,response
-q1,hapened,"{
+q1,hppnd,"{
 }"
 q2,happened,{"id":1}
 q3,rejected,
