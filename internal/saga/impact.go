@@ -106,11 +106,23 @@ func (a *Aggregate) ApplyWithImpact(env Env, transition func() error) (Impact, e
 			settled = append(settled, fmt.Sprint(c))
 		}
 	}
-	if len(added) > 0 || len(settled) > 0 {
-		sum := sha256.Sum256(fmt.Appendf(nil, "%v %q", added, settled))
-		impact.Fingerprint = fmt.Sprintf("%x", sum[:12])
-	}
+	impact.Fingerprint = fingerprintOf(added, settled)
 	return impact, nil
+}
+
+// fingerprintOf returns an Impact's Fingerprint. Operations store it, so it lists the fields of
+// Work one by one: a new field must not make their items look changed after an upgrade.
+func fingerprintOf(added []Work, settled []string) string {
+	if len(added) == 0 && len(settled) == 0 {
+		return ""
+	}
+	work := make([]string, len(added))
+	for i, w := range added {
+		work[i] = fmt.Sprintf("{%v %v %v %v %v %v %v %v %v}",
+			w.Saga, w.Dest, w.Dir, w.InDoubt, w.Manual, w.Compensating, w.Blocker, w.since, w.asleep)
+	}
+	sum := sha256.Sum256(fmt.Appendf(nil, "%v %q", work, settled))
+	return fmt.Sprintf("%x", sum[:12])
 }
 
 // withObstacles returns a copy of an outlook that says what keeps each part of it from being sent.
