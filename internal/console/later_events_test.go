@@ -37,7 +37,7 @@ func TestCancelPreview_TellsOfLaterEvents(t *testing.T) {
 		require.Contains(t, all, sentence)
 	}
 	require.Contains(t, b.get("/api/plan?action=cancel&id=booking/undone").text,
-		`"laterEvents":[{"type":"changed","effect":"its call to to-booking is undone","events":1,"aggregates":["booking/undone"]}]`)
+		`"laterEvents":[{"eventType":"changed","effect":"its call to to-booking is undone","events":1,"aggregates":["booking/undone"]}]`)
 }
 
 func TestCancelPreview_TellsOfDeadLetters(t *testing.T) {

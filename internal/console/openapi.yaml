@@ -864,9 +864,9 @@ components:
           description: The events that have followed the creates which a cancel undoes
           items:
             type: object
-            required: [type, effect, events, aggregates]
+            required: [eventType, effect, events, aggregates]
             properties:
-              type: { type: string }
+              eventType: { type: string }
               effect: { type: string, description: What the cancel does to the event's calls }
               events: { type: integer }
               aggregates: { type: array, items: { type: string }, description: Each as SOURCE/ID }

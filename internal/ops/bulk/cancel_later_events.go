@@ -14,7 +14,7 @@ import (
 
 // LaterEvent is an event that has followed the create of aggregates that a plan cancels, such as a delivery.
 type LaterEvent struct {
-	Type string `json:"type"`
+	Type string `json:"eventType"`
 	// Effect says what the cancel does to the event's calls.
 	Effect string `json:"effect"`
 	// Events counts the events of this Type and Effect.

@@ -123,8 +123,9 @@ func (r *Runner) recordStepOutcomes(ctx context.Context, o operation) error {
 }
 
 func (r *Runner) transitionSteps(ctx context.Context, o operation, transition transition) error {
-	rows, _ := r.cfg.Pool.Query(ctx, `SELECT number, saga_id, destination, direction, epoch FROM ebb.operation_items
-WHERE operation = $1 AND state = 'PENDING' AND lane = $3 ORDER BY number LIMIT $2`, o.id, chunkSize, o.lane) // collectSteps returns the error
+	const sql = `SELECT number, saga_id, destination, direction, epoch FROM ebb.operation_items
+WHERE operation = $1 AND state = 'PENDING' AND lane = $3 ORDER BY number LIMIT $2`
+	rows, _ := r.cfg.Pool.Query(ctx, sql, o.id, chunkSize, o.lane) // collectSteps returns the error
 	steps, numbers, err := collectSteps(rows)
 	if err != nil {
 		return err
