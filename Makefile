@@ -151,8 +151,9 @@ upgrade-test: build ## Upgrade from a Git revision to the working tree under loa
 
 .PHONY: stored-data-test
 stored-data-test: export EBB_TEST_BINARY ?= $(CURDIR)/bin/ebb
+stored-data-test: COMMITS ?= $(shell cat test/upgrade/released)
 stored-data-test: build ## Open and restore the data that each commit in test/upgrade/released writes
-	@for commit in $$(cat test/upgrade/released); do \
+	@for commit in $(COMMITS); do \
 		test/upgrade/run $$commit $(GO_TEST_FLAGS) -run StoredData $(UPGRADE_FLAGS) || exit 1; \
 	done
 
