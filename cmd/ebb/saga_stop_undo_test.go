@@ -55,6 +55,10 @@ func TestSagaStopUndo(t *testing.T) {
 		require.Regexp(t, `crm +manual +1 +the later attempt is not sent`, preview)
 	}
 
+	skip := run(exitOK, "saga", "skip", "order/1", "ticket", "undo", "--dry-run")
+	require.Regexp(t, `crm +undo +1`, skip)
+	require.Regexp(t, `points +undo +1`, skip, "an undo that the skip does not release")
+
 	run(exitOK, "saga", "stop-undo", "order/1", "ticket", "--reason", "the ticket was scanned", "--yes")
 	c.call("points", saga.Undo, undoableSuccess)
 	require.Regexp(t, `(?s)Created again after a partial undo.*ebb saga undo .*ebb saga retry `, why())

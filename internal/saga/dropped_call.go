@@ -62,13 +62,48 @@ func (t *Step) isDropped() bool {
 	return t.Dir == Do && hasEnded && !t.InDoubt() && !t.UndoByKey
 }
 
-// followsRemainingEffect reports whether the compensation of an earlier event in the lifecycle of s
-// has left an effect that step t may build on.
-func (a *Aggregate) followsRemainingEffect(s *Saga, t *Step) bool {
-	for _, e := range a.lifecycleOf(s) {
-		if !before(e, s) || e.isForward() {
+// undoneEventsBefore returns the earlier events in the lifecycle of s that are being compensated or
+// have been. If that lifecycle's create has made no call, s can only be about an earlier attempt, so
+// the events of that one count too.
+func (a *Aggregate) undoneEventsBefore(s *Saga) []*Saga {
+	var undone []*Saga
+	for _, e := range slices.Backward(a.Sagas) {
+		if !before(e, s) {
 			continue
 		}
+		if !e.isForward() {
+			undone = append(undone, e)
+		}
+		if e.Kind == Create && e.hasStarted() {
+			break
+		}
+	}
+	return undone
+}
+
+// CoveringUndos returns the destinations whose undos may already pay what step t of s would, such as
+// the refund of a whole charge for that of a return. Ebb cannot tell, so an operator must know of
+// them. It returns nil unless t has parked because its create was undone.
+func (a *Aggregate) CoveringUndos(s *Saga, t *Step) []string {
+	if !t.isParkedWithoutCreate() || !t.isLastingDebt() || t.isPivot() || a.Policy.IsPivotEvent(s) {
+		return nil
+	}
+	var destinations []string
+	for _, e := range a.undoneEventsBefore(s) {
+		for _, undo := range e.Steps {
+			if undo.Dir == Undo && undo.State != Skipped && s.mayBuildOn(t, e, undo) {
+				destinations = append(destinations, undo.Dest)
+			}
+		}
+	}
+	slices.Sort(destinations)
+	return slices.Compact(destinations)
+}
+
+// followsRemainingEffect reports whether the compensation of an earlier event has left an effect
+// that step t of s may build on.
+func (a *Aggregate) followsRemainingEffect(s *Saga, t *Step) bool {
+	for _, e := range a.undoneEventsBefore(s) {
 		for _, left := range e.Steps {
 			if left.EffectRemains && s.mayBuildOn(t, e, left) {
 				return true

@@ -98,3 +98,33 @@ func TestDroppedCall_SurvivesRestore(t *testing.T) {
 	o.run(wording.NeedsAction)
 	require.Equal(t, Parked, returned.Step("payback", Do).State)
 }
+
+func TestDroppedCall_ParksBehindAnAttemptThatMadeNoCall(t *testing.T) {
+	t.Parallel()
+	o := newShopOrder(t)
+	first := o.write(Create, 1, "card", "seat")
+	o.run(wording.Completed, "do card", "do seat")
+	o.Cancel(o.env, CancelLimit(2), "canceled")
+	o.startNext()
+	o.answer(first, "seat", Undo, OutcomeRejected)
+	require.NoError(t, o.StopUndo(o.env, first.ID, "seat", "used"))
+	o.write(Create, 3, "card", "seat")
+	returned := o.write(Change, 4, "points", "payback")
+
+	o.Cancel(o.env, CancelLimit(5), "canceled again")
+	o.run(wording.NeedsAction)
+	payback := returned.Step("payback", Do)
+	require.True(t, payback.isParkedWithoutCreate())
+	require.Empty(t, o.CoveringUndos(returned, payback))
+}
+
+func TestCoveringUndos_NameARefundThatFollowsTheStop(t *testing.T) {
+	t.Parallel()
+	o, first, returned := dropPayback(t, cancelByService)
+	require.NoError(t, o.StopUndo(o.env, first.ID, "seat", "used"))
+	payback := returned.Step("payback", Do)
+	require.Empty(t, o.CoveringUndos(returned, payback))
+
+	require.NoError(t, o.ResolveManually(o.env, first.ID, "card", Undo, UndoBroken, "ticket 1"))
+	require.Equal(t, []string{"card"}, o.CoveringUndos(returned, payback))
+}

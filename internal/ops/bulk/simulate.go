@@ -89,6 +89,12 @@ func (p *planner) describeResult(r sagastore.Released) []PlannedStep {
 			steps = append(steps, describeWork(w))
 		}
 	}
+	for _, w := range r.Impact.Remaining {
+		// Whoever skips an undo must see the refund that follows, even if another step delays it too.
+		if w.Dir == saga.Undo && w.Manual == "" && !slices.Contains(r.Impact.Work, w) {
+			steps = append(steps, describeWork(w))
+		}
+	}
 	return withConsequences(steps, r.Impact.Consequences)
 }
 

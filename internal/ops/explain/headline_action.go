@@ -147,7 +147,8 @@ func (w stepWords) retry() (title, description string) {
 		return "Send the " + w.noun(), "Ebb treats the event as new, and ignores the earlier cancel."
 	case t.Code == saga.ReasonCreateCompensated:
 		return "Send the " + w.noun() + " anyway",
-			"Ebb sends it although the earlier steps are undone. It stops again if it needs one of their responses."
+			"Ebb sends it although an earlier event was undone. First check that no refund has covered it. " +
+				"It stops again if it needs the response of a step that is undone."
 	case t.Code == saga.ReasonDependencyGivenUp:
 		return "Send the " + w.noun() + " anyway",
 			"Ebb sends it although the call to " + t.CodeArg + " was given up. It stops again if it needs that call's response."

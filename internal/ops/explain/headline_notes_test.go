@@ -132,3 +132,20 @@ func TestNotes_SayWhichEventCausedNoCallIfTheOrderStandsAgain(t *testing.T) {
 		assert.Equal(t, []string{want}, Notes(headlines(nil, aggregate)...))
 	}
 }
+
+func TestNotes_WarnOfAnUndoThatMayCoverARefund(t *testing.T) {
+	t.Parallel()
+	refunded := with(doStep("charge", saga.Succeeded), func(t *saga.Step) { t.Dir = saga.Undo })
+	placed := createSaga(saga.Compensated, doStep("charge", saga.Succeeded), refunded)
+	payback := with(doStep("payback", saga.Parked), func(t *saga.Step) {
+		t.Code = saga.ReasonCreateCompensated
+		t.Rules.ParkRejections = true
+		t.Rules.UndoNone = true
+	})
+	returned := &saga.Saga{Kind: saga.Change, EventType: "returned", State: saga.Running, Steps: []*saga.Step{payback}}
+
+	const want = "If the call to payback pays money back, undoing charge may cover it. It is then not owed, and making it would pay twice"
+	require.Equal(t, []string{want}, coveringUndoNotes(aggregateOf(placed, returned)))
+	refunded.State = saga.Skipped
+	require.Empty(t, coveringUndoNotes(aggregateOf(placed, returned)))
+}
