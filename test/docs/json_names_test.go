@@ -27,7 +27,7 @@ var jsonFiles = []string{
 }
 
 // storedTypes are encoded only for the database, so their fields are named after its columns.
-var storedTypes = []string{"planItem"}
+var storedTypes = []string{"planItem", "savedRecord"}
 
 // preferredNames maps other names of a concept to the one that docs/reference/cli.md lists.
 var preferredNames = map[string]string{

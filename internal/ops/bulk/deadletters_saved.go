@@ -27,6 +27,8 @@ type savedRecord struct {
 	Topic  string `json:"topic"`
 	Action string `json:"action"`
 	Result string `json:"result,omitempty"`
+	// Code is that of the dead letter. It tells a held event, which its aggregate waits for.
+	Code sagastore.DeadLetterCode `json:"code,omitempty"`
 	// Refusal is why the execution skipped a record that the preview did not.
 	Refusal string `json:"refusal,omitempty"`
 }
@@ -36,7 +38,7 @@ func newSavedRecords(results []RecordResult) []savedRecord {
 	for i, r := range results {
 		records[i] = savedRecord{
 			ID: r.ID, AggregateType: r.Aggregate.Type, AggregateID: r.Aggregate.ID, Topic: r.Topic, Action: r.Action,
-			Result: withoutNUL(r.Result),
+			Result: withoutNUL(r.Result), Code: r.Code,
 		}
 	}
 	return records
@@ -45,7 +47,7 @@ func newSavedRecords(results []RecordResult) []savedRecord {
 // previewed returns the record as its preview showed it.
 func (r savedRecord) previewed() RecordResult {
 	aggregate := sagastore.Key{Type: r.AggregateType, ID: r.AggregateID}
-	return RecordResult{ID: r.ID, Topic: r.Topic, Action: r.Action, Result: r.Result, Aggregate: aggregate}
+	return RecordResult{ID: r.ID, Topic: r.Topic, Action: r.Action, Result: r.Result, Aggregate: aggregate, Code: r.Code}
 }
 
 // savedRecords is what a plan for dead letters stores besides its items.
