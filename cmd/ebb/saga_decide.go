@@ -248,7 +248,11 @@ func withDecisionHint(err error, aggregate sagastore.Key) error {
 	case errors.Is(err, resolve.ErrNotSuccess):
 		return cmderr.Usage(fmt.Errorf("%w; pass the right --response or --response-status, or record another result", err))
 	case errors.Is(err, resolve.ErrUnconfirmed):
-		return cmderr.Usage(fmt.Errorf("%w; pass it with --response FILE, or accept a manual undo with --without-response", err))
+		if unusable, ok := errors.AsType[*resolve.UnusableError](err); ok && unusable.Missing != "" {
+			err = fmt.Errorf("%w (the destination file reads %s)", err, unusable.Missing)
+		}
+		const advice = "pass the response with --response FILE, or accept a manual undo with --without-response"
+		return cmderr.Usage(fmt.Errorf("nothing was changed: %w; %s", err, advice))
 	}
 	return fmt.Errorf("%w; see %s", err, suggest.ShowSaga(aggregate.String()).Code())
 }

@@ -21,11 +21,17 @@ func CheckJSON(response string) error {
 	return nil
 }
 
-// unusableError is ErrUnconfirmed with its reason.
-type unusableError string
+// UnusableError is ErrUnconfirmed with its reason.
+type UnusableError struct {
+	problem string
+	// Missing is the value as the destination file reads it, or "". It helps if the file is what is wrong.
+	Missing string
+}
 
-func (e unusableError) Error() string      { return string(e) }
-func (unusableError) Is(target error) bool { return target == ErrUnconfirmed }
+func (e *UnusableError) Error() string { return e.problem }
+
+// Is reports whether target is ErrUnconfirmed.
+func (*UnusableError) Is(target error) bool { return target == ErrUnconfirmed }
 
 // UnusableResponse returns an ErrUnconfirmed that tells an operator what is wrong with a response. missing is the value
 // that cannot be read from it, as in "response.id in undo.url", or "" if that is unknown.
@@ -34,15 +40,15 @@ func UnusableResponse(response, missing string) error {
 	field = strings.TrimPrefix(field, "response.")
 	if strings.TrimSpace(response) == "" {
 		if field == "" {
-			return unusableError("the response is missing, and the undo needs it")
+			return &UnusableError{problem: "the response is missing, and the undo needs it"}
 		}
-		return unusableError("the response is missing, and must have the field " + field)
+		return &UnusableError{problem: "the response is missing, and must have the field " + field, Missing: missing}
 	}
 	if err := CheckJSON(response); err != nil {
-		return unusableError(err.Error())
+		return &UnusableError{problem: err.Error()}
 	}
 	if field == "" {
 		return ErrUnconfirmed
 	}
-	return unusableError("the response needs a value in the field " + field)
+	return &UnusableError{problem: "the response needs a value in the field " + field, Missing: missing}
 }
