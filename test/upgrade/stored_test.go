@@ -8,6 +8,7 @@ import (
 	"github.com/jackc/pgx/v5/pgxpool"
 	"github.com/stretchr/testify/require"
 
+	"github.com/ebbline/ebb/internal/process/heartbeat"
 	"github.com/ebbline/ebb/internal/store/sagastore"
 	"github.com/ebbline/ebb/test/harness"
 	"github.com/ebbline/ebb/test/testkit"
@@ -86,6 +87,7 @@ func TestStoredData_BackupIsRestored(t *testing.T) {
 	in.logf("restoring the backup with the later version")
 	in.cluster.Load("ebb")
 	in.db.Reset()
+	in.awaitSilentHeartbeats()
 	in.current = in.later
 	require.NotContains(t, in.later.Run(harness.ExitHeld, "recover", "--reason", "upgrade test"), "LOSS")
 	require.Subset(t, in.texts(actionsSQL), actions, "the journal has every action")
@@ -161,6 +163,15 @@ func (in *installation) awaitPublished() {
 	const sql = `SELECT slot_name::text FROM pg_replication_slots
 		WHERE database = current_database() AND confirmed_flush_lsn < $1::text::pg_lsn`
 	in.await(func() (bool, string) { return len(in.texts(sql, end)) == 0, "the relay is behind" })
+}
+
+// awaitSilentHeartbeats waits until the heartbeats in a restored backup are too old to pass for running services.
+func (in *installation) awaitSilentHeartbeats() {
+	in.await(func() (bool, string) {
+		instances, err := heartbeat.Instances(in.t.Context(), in.db)
+		require.NoError(in.t, err)
+		return !slices.ContainsFunc(instances, heartbeat.Instance.Alive), "the backup's heartbeats are recent"
+	})
 }
 
 // requireCurrentWords requires that the retries of dead letters are on record, under today's name.
