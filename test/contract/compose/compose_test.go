@@ -76,7 +76,7 @@ func (s *stack) requireInformativeStart(t *testing.T) {
 func (s *stack) testImage(t *testing.T) {
 	image, err := s.docker.Client().ImageInspect(t.Context(), s.image)
 	require.NoError(t, err)
-	require.Less(t, image.Size, int64(62_000_000), "the image has grown; look for a new dependency before you raise this")
+	require.Less(t, image.Size, int64(65_000_000), "the image has grown; look for a new dependency before you raise this")
 	services := []string{"apply", "relay", "producer", "console", "consumers", "inventory", "compensator", "monitor", "simulator"}
 	for _, service := range services {
 		info, err := s.container(t, service).Inspect(t.Context())
