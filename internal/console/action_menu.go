@@ -212,3 +212,8 @@ func (m *actionMenu) addHeadings(deciding sagastore.SagaView, sagas []sagastore.
 		}
 	}
 }
+
+// hasFields reports whether an aggregate's page asks for input, which a reload would discard.
+func (v aggregateView) hasFields() bool {
+	return v.Menu.Question != nil || slices.ContainsFunc(v.Menu.Forms(), actionForm.HasFields)
+}

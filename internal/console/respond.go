@@ -44,6 +44,7 @@ func staticPage[T any](template string, read func(c *Console, r *http.Request) (
 	return pageHandler(template, layoutData{}, read)
 }
 
+// pageHandler renders the result of read. A view that knows whether it has fields reloads itself while it has none.
 func pageHandler[T any](template string, layout layoutData, read func(c *Console, r *http.Request) (T, error)) handler {
 	return func(c *Console, w http.ResponseWriter, r *http.Request) error {
 		view, err := read(c, r)
@@ -52,6 +53,9 @@ func pageHandler[T any](template string, layout layoutData, read func(c *Console
 		}
 		data := layout
 		data.View = view
+		if page, ok := any(view).(interface{ hasFields() bool }); ok {
+			data.Reloads = !page.hasFields()
+		}
 		return c.render(w, r, http.StatusOK, template, data)
 	}
 }

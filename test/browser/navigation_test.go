@@ -10,16 +10,26 @@ import (
 	"path/filepath"
 	"testing"
 
+	"github.com/chromedp/cdproto/cdp"
+	"github.com/chromedp/cdproto/page"
 	"github.com/chromedp/chromedp"
 	"github.com/stretchr/testify/require"
 
 	"github.com/ebbline/ebb/test/harness"
 )
 
+// back presses the browser's Back button, and does not wait for the page.
+func (b *tab) back() {
+	b.t.Helper()
+	history, err := chromedp.Call(b.timeoutContext(), page.GetNavigationHistory, cdp.Empty{})
+	require.NoError(b.t, err)
+	command(b, page.NavigateToHistoryEntry, page.NavigateToHistoryEntryParams{EntryID: history.Entries[history.CurrentIndex-1].ID})
+}
+
 // backTo presses Back, and waits until the browser has loaded a page with the path.
 func (b *tab) backTo(path string) {
 	b.t.Helper()
-	b.script("history.back()")
+	b.back()
 	b.until(fmt.Sprintf(`location.pathname === %q && document.readyState === "complete"`, path), "Back leads to "+path)
 }
 

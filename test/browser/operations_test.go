@@ -127,6 +127,9 @@ func TestDeadLetters_RetryAfterFixingSource(t *testing.T) {
 	b.waitText(`#result a[href="/aggregates/booking/`+id+`"]`, id)
 	b.checkPage("deadletters-result")
 	b.backTo("/deadletters/retry")
+	if len(b.texts("#retry")) > 0 { // the browser has restored the preview from memory
+		b.click("#retry")
+	}
 	b.waitText("h1", "1 dead letter delivered")
 	s.await("ebb.operator_actions WHERE reason = 'mapping fixed' HAVING count(*) = 1")
 	require.Equal(t, 1, s.effects(id, simulator.Billing, simulator.Do))

@@ -66,6 +66,7 @@ func TestConsole_AnswersWithSheet(t *testing.T) {
 		const form = document.querySelector("[aria-label=Download]"), request = new XMLHttpRequest();
 		form.elements.format.value = "csv";
 		request.open("GET", form.action + "?" + new URLSearchParams(new FormData(form)), false);
+		request.setRequestHeader("Accept", "application/xhtml+xml"); // as when the browser submits the form
 		request.send();
 		const chosen = new DataTransfer(), input = document.getElementById("sheet-file");
 		chosen.items.add(new File([request.responseText.replace(/,,\n$/, %q)], "sheet.csv"));

@@ -93,7 +93,8 @@ func (b *tab) isRefused() bool {
 func (b *tab) backUntil(path string) {
 	b.t.Helper()
 	for b.url() != b.base+path {
-		b.script("window.ebbLeft = true; addEventListener('pagehide', () => delete window.ebbLeft); history.back()")
+		b.script("window.ebbLeft = true; addEventListener('pagehide', () => delete window.ebbLeft)")
+		b.back()
 		b.until(`!window.ebbLeft && document.readyState === "complete"`, "Back has loaded a page")
 		require.NotEmpty(b.t, b.texts("#navigation"), "Back leads to %q", b.texts("body"))
 	}

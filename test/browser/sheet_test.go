@@ -61,7 +61,7 @@ func (f sheetFile) preview(want string) {
 // returnToForm presses the browser's Back button.
 func (f sheetFile) returnToForm() {
 	f.t.Helper()
-	run(f.tab, chromedp.Evaluate[chromedp.Void]("history.back()"))
+	f.back()
 	f.until(`document.getElementById("sheet-file") !== null && document.readyState === "complete"`, "the form is back")
 }
 
