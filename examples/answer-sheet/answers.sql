@@ -19,6 +19,7 @@ CREATE TEMP TABLE sheet (
 CREATE TEMP TABLE charges (id text, reference text, created timestamptz, amount numeric, currency text, status text, decline_code text);
 \copy charges FROM 'charges.csv' CSV HEADER
 
+-- An indexed copy keeps the join fast. PostgreSQL hashes the list of an IN only if it fits in work_mem, and otherwise scans it for each row.
 CREATE TEMP TABLE order_ids AS SELECT id::text FROM orders;
 CREATE INDEX ON order_ids (id);
 CREATE INDEX ON sheet (idempotency_key);
@@ -58,13 +59,15 @@ SELECT * FROM unmatched;
 
 -- Step 4: State what you know about the report.
 --
--- Take its period and its length from the provider, because the file cannot show that it is cut off.
+-- Take its period and its length from the provider, because the file cannot show that it is cut off. Nor can any check find a
+-- single row that the provider lists much later than its neighbors, so allow for that in ends_at.
 --
 -- Also choose a late call in the report that Ebb has completed. Run `ebb saga show ID --calls` for its order, and copy its time and
 -- response FROM EBB, NOT FROM THE REPORT. The script compares them with the report's, for two reasons:
 --
 --   - A report's ID may be something else. For example, a balance report has txn_3 there, and the charge's ch_9 in another column. A
---     refund of txn_3 would fail, or pass for one that is no longer needed.
+--     refund of txn_3 would fail, or pass for one that is no longer needed. That would show only weeks later, so a mismatch leaves
+--     the answers blank, and is not merely a warning.
 --   - If the report's times are read in the wrong zone, a report that lags can look complete.
 --
 -- only_destination is false if two of your destinations charge an order at that provider, such as for a deposit and a balance. It is
@@ -110,6 +113,7 @@ WHERE outcome = 'happened' AND coalesce(reference, '') = ''
 GROUP BY currency, amount;
 
 -- For each call, gap says why the report might lack its row. The five minutes allow for the provider's clock.
+-- The report needs an earlier row too, because an export that is capped at its newest rows has a later success and still lacks the call.
 CREATE OR REPLACE TEMP VIEW calls AS
 SELECT s.*,
   CASE

@@ -7,6 +7,8 @@ import (
 	"encoding/json"
 	"fmt"
 	"os"
+	"os/exec"
+	"path/filepath"
 	"regexp"
 	"slices"
 	"strconv"
@@ -29,7 +31,7 @@ const (
 	declined      = "ch_2,1042,2026-01-05 09:00Z,50.00,eur,failed,\n"
 	// earlier shows that the report reaches back far enough. It precedes the rows of a report, unless that is capped.
 	earlier = "ch_0,900,2026-01-05 08:05Z,1.00,eur,failed,\n"
-	// completed is the call that the guide's example has looked up in Ebb. It also shows that the report has caught up.
+	// completed is the call that the script's example has looked up in Ebb. It also shows that the report has caught up.
 	completed = "ch_9,977,2026-01-05 09:30Z,9.00,eur,paid,\n"
 )
 
@@ -38,7 +40,7 @@ const confirmed = `happened{"id": "ch_1"}`
 // awkwardReport is a provider's report about orders 1041 and 1042, each of 50.00 EUR and sent between 09:00 and 09:01.
 type awkwardReport struct {
 	rows string
-	// edits holds the old and new texts of the changes that a truthful operator makes to the guide's SQL.
+	// edits holds the old and new texts of the changes that a truthful operator makes to the script.
 	edits []string
 	// shared is set if other callers use the provider's account.
 	shared bool
@@ -54,7 +56,7 @@ type awkwardReport struct {
 	why string
 }
 
-func TestAnswerSheetGuide_RequiresACompleteReport(t *testing.T) {
+func TestAnswerSheetScript_RequiresACompleteReport(t *testing.T) {
 	t.Parallel()
 	const rows = paid + completed
 	const first = confirmed + " -"
@@ -112,7 +114,7 @@ func TestAnswerSheetGuide_RequiresACompleteReport(t *testing.T) {
 	})
 }
 
-func TestAnswerSheetGuide_ComparesCurrencies(t *testing.T) {
+func TestAnswerSheetScript_ComparesCurrencies(t *testing.T) {
 	t.Parallel()
 	const rows = paid + completed
 	const laterDollars = "ch_8,977,2026-01-05 10:00Z,9.00,usd,paid,\n"
@@ -148,7 +150,7 @@ func TestAnswerSheetGuide_ComparesCurrencies(t *testing.T) {
 	})
 }
 
-func TestAnswerSheetGuide_ChecksTheIDColumn(t *testing.T) {
+func TestAnswerSheetScript_ChecksTheIDColumn(t *testing.T) {
 	t.Parallel()
 	// In a balance report, id is that of the balance transaction. Here, the charge's ID takes the place of decline_code.
 	const balance = "txn_1,1041,2026-01-05 09:00Z,50.00,eur,paid,ch_1\ntxn_3,977,2026-01-05 09:30Z,9.00,eur,paid,ch_9\n"
@@ -173,7 +175,7 @@ func TestAnswerSheetGuide_ChecksTheIDColumn(t *testing.T) {
 	})
 }
 
-func TestAnswerSheetGuide_MatchesRowsToCalls(t *testing.T) {
+func TestAnswerSheetScript_MatchesRowsToCalls(t *testing.T) {
 	t.Parallel()
 	const rows = paid + completed
 	const first = confirmed + " -"
@@ -220,7 +222,7 @@ func TestAnswerSheetGuide_MatchesRowsToCalls(t *testing.T) {
 	})
 }
 
-func TestAnswerSheetGuide_AnswersUndosFromAListOfCharges(t *testing.T) {
+func TestAnswerSheetScript_AnswersUndosFromAListOfCharges(t *testing.T) {
 	t.Parallel()
 	refunded := func(amount, want string) awkwardReport {
 		return awkwardReport{
@@ -244,7 +246,7 @@ func TestAnswerSheetGuide_AnswersUndosFromAListOfCharges(t *testing.T) {
 
 // PostgreSQL hashes the list of an IN only if it fits in work_mem, and otherwise reads it again for each row. The smallest
 // work_mem shows that with few orders.
-func TestAnswerSheetGuide_ReadsNoTableOncePerRow(t *testing.T) {
+func TestAnswerSheetScript_ReadsNoTableOncePerRow(t *testing.T) {
 	t.Parallel()
 	const orders, calls, firstID = 10_000, 300, 100_001
 	var questions []sheet.Question
@@ -253,10 +255,10 @@ func TestAnswerSheetGuide_ReadsNoTableOncePerRow(t *testing.T) {
 		questions = append(questions, questionAbout(strconv.Itoa(id)))
 		rows += fmt.Sprintf("ch_%d,%[1]d,2026-01-05 09:00Z,50.00,eur,paid,\n", id+calls/2)
 	}
-	conn := connectToOrders(t)
+	conn := connect(t, createOrders(t))
 	setup := fmt.Sprintf("INSERT INTO orders SELECT %d + n FROM generate_series(0, %d) n; SET work_mem = '64kB'", firstID, orders)
 	require.NoError(t, conn.Exec(t.Context(), setup).Close())
-	answers := awkwardReport{rows: rows}.followGuide(t, conn, questions)
+	answers := awkwardReport{rows: rows}.runScript(t, conn, questions)
 	require.Equal(t, calls/2, strings.Count(answers, ",not-happened,"))
 
 	for _, view := range []string{"unmatched", "answers"} {
@@ -288,11 +290,46 @@ func (n planNode) mostRows() float64 {
 
 func TestAnswerSheetGuide_NamesTheRoleAtTheStart(t *testing.T) {
 	t.Parallel()
-	introduction, _, _ := strings.Cut(readSheetGuide(t), "\n## ")
+	_, section, _ := strings.Cut(read(t, "docs/guides/replay.md"), "\n## Answer for many calls in doubt\n\n")
+	introduction, _, _ := strings.Cut(section, "\n\n")
 	require.Contains(t, introduction, "admin role")
 }
 
-// checkReports follows the guide for each report, and checks the answers as Ebb reads them.
+// The script's example facts fit no real report, so they must not let Ebb send a call.
+func TestAnswerSheetScript_AnswersNothingBeforeItIsAdapted(t *testing.T) {
+	t.Parallel()
+	if _, err := exec.LookPath("psql"); err != nil {
+		t.Skip(err)
+	}
+	var questions bytes.Buffer
+	require.NoError(t, sheet.Write(&questions, []sheet.Question{questionAbout("1041"), questionAbout("1042")}, spreadsheet.CSV))
+	dir := t.TempDir()
+	for name, text := range map[string]string{
+		"answers.sql": read(t, sheetScript),
+		"sheet.csv":   questions.String(),
+		"charges.csv": chargesHeader + earlier + paid + completed,
+	} {
+		require.NoError(t, os.WriteFile(filepath.Join(dir, name), []byte(text), 0o600))
+	}
+
+	const command = `psql "$SHOP_DSN" --file answers.sql`
+	require.Contains(t, read(t, "examples/answer-sheet/README.md"), command)
+	cmd := exec.CommandContext(t.Context(), "sh", "-c", command)
+	cmd.Dir = dir
+	cmd.Env = append(os.Environ(), "SHOP_DSN="+createOrders(t))
+	output, err := cmd.CombinedOutput()
+	require.NoError(t, err, "%s", output)
+
+	file, err := os.ReadFile(filepath.Join(dir, "answers.csv"))
+	require.NoError(t, err)
+	reasons := reasonsByOrder(t, string(file))
+	require.Len(t, reasons, 2)
+	for order, why := range reasons {
+		require.NotEmpty(t, why, "order %s has an answer", order)
+	}
+}
+
+// checkReports runs the script for each report, and checks the answers as Ebb reads them.
 func checkReports(t *testing.T, reports map[string]awkwardReport) {
 	t.Helper()
 	for name, report := range reports {
@@ -302,7 +339,7 @@ func checkReports(t *testing.T, reports map[string]awkwardReport) {
 				report.change(&questions[0])
 				report.change(&questions[1])
 			}
-			file := report.followGuide(t, connectToOrders(t), questions)
+			file := report.runScript(t, connect(t, createOrders(t)), questions)
 
 			answers, err := sheet.Read(strings.NewReader(file))
 			require.NoError(t, err)
@@ -343,38 +380,40 @@ func questionAbout(order string) sheet.Question {
 	}
 }
 
-// connectToOrders returns a connection to a service's database.
-func connectToOrders(t *testing.T) *pgconn.PgConn {
+// createOrders creates a service's database, and returns its DSN.
+func createOrders(t *testing.T) string {
 	t.Helper()
-	conn, err := pgconn.Connect(t.Context(), testkit.DB(t))
+	dsn := testkit.DB(t)
+	const create = "CREATE TABLE orders (id bigint PRIMARY KEY); INSERT INTO orders VALUES (42), (104), (900), (977), (1041), (1042)"
+	require.NoError(t, connect(t, dsn).Exec(t.Context(), create).Close())
+	return dsn
+}
+
+func connect(t *testing.T, dsn string) *pgconn.PgConn {
+	t.Helper()
+	conn, err := pgconn.Connect(t.Context(), dsn)
 	require.NoError(t, err)
 	t.Cleanup(func() { _ = conn.Close(t.Context()) }) // it closes the socket even though the context has ended
-	const create = "CREATE TABLE orders (id bigint PRIMARY KEY); INSERT INTO orders VALUES (42), (104), (900), (977), (1041), (1042)"
-	require.NoError(t, conn.Exec(t.Context(), create).Close())
 	return conn
 }
 
-func readSheetGuide(t *testing.T) string {
-	t.Helper()
-	page, err := os.ReadFile("../../docs/guides/answer-sheets.md")
-	require.NoError(t, err)
-	return string(page)
-}
+const (
+	sheetScript = "examples/answer-sheet/answers.sql"
+	// stopOnError is the script's only psql command besides \copy.
+	stopOnError = "\\set ON_ERROR_STOP on\n"
+)
 
 var (
-	sqlBlock      = regexp.MustCompile("(?s)```sql\n(.*?)```")
 	completedTime = regexp.MustCompile(`,977,([^,]+),`)
 	// psqlStep matches statements up to a \copy command, and that command's table, direction and file.
 	psqlStep = regexp.MustCompile(`(?s)(.*?)\\copy ([^\n]+) (FROM|TO) '(\S+)' CSV HEADER\n`)
 )
 
-// followGuide runs the guide's SQL as psql would, and returns the file with the answers.
-func (r awkwardReport) followGuide(t *testing.T, conn *pgconn.PgConn, questions []sheet.Question) string {
+// runScript runs the example's script as psql would, and returns the file with the answers.
+func (r awkwardReport) runScript(t *testing.T, conn *pgconn.PgConn, questions []sheet.Question) string {
 	t.Helper()
-	var script string
-	for _, block := range sqlBlock.FindAllStringSubmatch(readSheetGuide(t), -1) {
-		script += block[1]
-	}
+	_, script, found := strings.Cut(read(t, sheetScript), stopOnError)
+	require.True(t, found, "the script must not write answers after an error")
 	for i := 0; i < len(r.edits); i += 2 {
 		require.Equal(t, 1, strings.Count(script, r.edits[i]), r.edits[i])
 		script = strings.Replace(script, r.edits[i], r.edits[i+1], 1)
