@@ -1,6 +1,28 @@
 // Package deploy holds the deployment files that `ebb init --separate` and `--chart` copy to a project. The
 // repository's own stack uses the same files, and adds the sample to them.
 //
+// Users override the copies instead of editing them, so that an upgrade can replace them. Remote
+// includes would need a published release and a network, and would hide what runs.
+//
+// A container mounts only its own directories of secrets/, under the same paths in every
+// deployment. If it mounted the whole directory and hid parts, every service would receive a new
+// secret by default.
+//
+// The chart is copied to a project's root, because it can read only the files below its own
+// directory. Links from a subdirectory would not work, because Flux omits them. Nor would a
+// dependency, which cannot read its parent's files. The chart also leaves out some things on
+// purpose:
+//
+//   - It does not replace a pod when the value of a Secret changes. That needs Helm's lookup, which
+//     Argo CD does not support.
+//   - A recovery is not a hook. It can ask for a decision, and a flag such as --accept-loss that
+//     stayed in Git would also answer the next one.
+//   - It does not refuse a release for its number of connections. It cannot see the server's other
+//     clients, and nobody would keep a copy of the limit current. Its notes count each rolling
+//     Deployment twice, because maxSurge does not count a pod that is stopping.
+//   - It has no Strimzi resources. Strimzi would be a second owner of the connectors, and would
+//     restart one that a recovery has stopped.
+//
 // This package is not a supported API, and can change in any release.
 package deploy
 

@@ -16,6 +16,9 @@ import (
 	"github.com/ebbline/ebb/internal/store/sagastore"
 )
 
+// sagaCmd has one subcommand for each action, named after the verb of the console's button. Those
+// that record a fact use the words of an answer sheet. Releasing a hold is separate from undo,
+// because it takes filters.
 type sagaCmd struct {
 	List sagaListCmd `cmd:"" group:"Look" help:"List sagas and what they are waiting for, most recent first."`
 	Show sagaShowCmd `cmd:"" group:"Look" help:"Show the steps, attempts and blockers of a saga, or of all sagas for an aggregate."`

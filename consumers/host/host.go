@@ -123,6 +123,9 @@ func (h *host) consume(ctx context.Context, d destinations.Destination) error {
 
 // readWithoutHandler stores the events of a removed Go destination until ctx is canceled. Its program may be gone for
 // good, or may never have started. Each call that it owes thus becomes a step, which an operator can see and skip.
+//
+// Ignoring those records would not do, because an event that only this destination receives has no
+// step until its group reads it.
 func (h *host) readWithoutHandler(ctx context.Context, file *config.Spec) error {
 	if err := checkEncryptionKey(ctx, h.session); err != nil {
 		return err

@@ -11,6 +11,10 @@ import (
 // at once, but the cancel is still in the WAL or in Kafka. It therefore postpones the delayed steps until Ebb has caught up.
 // It does the same for the lost calls, which a recovery has left in doubt, because resending one could charge a canceled order.
 // The wait has a deadline, or a stopped monitor or stream would also stop the calls of orders that nobody has canceled.
+//
+// A timer alone would not do, because it can run out before the other services resume. A running
+// consumer does not wait like this, because only the monitor can confirm that a stream has caught
+// up. Every delayed call would be late, and none would be made without a monitor.
 
 // mustCatchUp reports whether a delayed or lost call could overtake a cancel that was written before the process started.
 // If the database cannot tell, it assumes so.

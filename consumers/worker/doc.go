@@ -38,7 +38,8 @@
 // A destination that fails a third of its calls therefore gets as much traffic as it can handle,
 // instead of being cut off after every failure. An attempt with no response neither opens a closed
 // breaker nor counts as recovery for an open one. Until the breaker closes, attempts are probes,
-// which do not count toward the retry limit. Calls and undos have separate breakers.
+// which do not count toward the retry limit. Calls and undos have separate breakers. Processes do
+// not share breakers, because one with a broken network would open the breaker for all.
 //
 // A call that still fails after a later request has been processed fails by itself, as when an API
 // replays a 500 for its key. Its attempts count, so it reaches its lookup. The breaker ignores it

@@ -16,6 +16,9 @@ import (
 // peerGroup holds the consumers in a process that read the same topic. Each reads every record, but
 // one that has no events of its own relies on the others: it polls rarely until they find an event for
 // it, and does not decode the records that they have stored.
+//
+// The group has no leader that stores the records for all destinations. A paused or overloaded
+// leader would delay the others, and their offsets would take longer to reveal a restore.
 type peerGroup struct {
 	store subscriptions
 	// catchUpDeadline is when delayed and lost calls stop waiting for the cancels that predate the process.

@@ -148,9 +148,11 @@ func (c Config) source() map[string]string {
 		"message.prefix.exclude.list": ".*",
 		"status.update.interval.ms":   "10000",
 
-		// The reader of the WAL pauses for the poll interval when it finds nothing, by default for 500 ms. A shorter pause
-		// costs CPU in every service, because the events that are read together are also fetched and stored together.
-		// Debezium's queue would wait for another interval unless it holds a full batch, so a batch is one event.
+		// The reader of the WAL pauses for the poll interval when it finds nothing, by default for
+		// 500 ms. A shorter pause costs CPU in every service, because the events that are read
+		// together are also fetched and stored together. It lowers the latency of a quiet stack,
+		// but raises it much more under load. Debezium's queue would wait for another interval
+		// unless it holds a full batch, so a batch is one event.
 		"poll.interval.ms": "35", "max.batch.size": "1", "max.queue.size": "8192", "max.queue.size.in.bytes": "134217728",
 		"errors.max.retries": "-1", "retriable.restart.connector.wait.ms": "2000",
 		"errors.tolerance": "none", "errors.log.enable": "true", "errors.log.include.messages": "false",

@@ -13,8 +13,10 @@
 // them in a running connector.
 //
 // Every source whose table has the standard layout ([cdc.Layout.Standard]) passes through
-// Debezium's outbox EventRouter. Other tables pass through a chain of Kafka's own
-// transformations that writes the same records.
+// Debezium's outbox EventRouter. Other tables pass through a chain of Kafka's own transformations
+// that writes the same records. The EventRouter cannot take every table, because it requires a
+// non-null text column. It sends every row to the source's own topic, because routing by value
+// would let a table write to the topic of another source.
 //
 // # Watchdog
 //

@@ -23,6 +23,10 @@
 // reader stays stopped ([Cause.StopsStream]). A recovery ends with [Accept], which replaces the record,
 // and [CloseGaps]. An assessment that began before the record was replaced stores nothing.
 //
+// PostgreSQL does not keep a publication's earlier options, so any ALTER PUBLICATION ... SET opens
+// a gap, even a harmless one. A slot's position may go back when its server crashes, so that is no
+// evidence. It is evidence if the end of the WAL goes back.
+//
 // # Creation order
 //
 // The publication is always created first. The decoder looks up the publication in the catalog as

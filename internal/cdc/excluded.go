@@ -13,6 +13,8 @@ import (
 
 // A row of ebb.excluded_rows holds many keys. Every slot on the server has to decode the transaction that
 // writes them, and one row for each of ten million keys would hold up those streams for minutes.
+//
+// A time or an ID cannot replace the keys, because a service may backdate a row.
 const (
 	// excludeBatchSize is the number of keys that one statement stores.
 	excludeBatchSize = 500_000

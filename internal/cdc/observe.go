@@ -104,6 +104,10 @@ const settingsSQL = `SELECT statement_timestamp(), (pg_current_wal_insert_lsn() 
 // The last checkpoint keeps the old timeline for minutes after a promotion, but the promotion itself
 // writes the new one to the minimum recovery point. The next checkpoint takes it over and clears that
 // point, so the point must be read first. PostgreSQL evaluates the arguments of greatest in order.
+//
+// IDENTIFY_SYSTEM would need the replication privilege, with which every service could drop any
+// slot. It would also bypass a pooler, and so might reach another server. If a server denies one of
+// these functions, Ebb fails, because without the timeline every failover would pass for a restart.
 const serverSQL = `SELECT system_identifier::text,
 	CASE WHEN pg_is_in_recovery() THEN 0
 		ELSE greatest((pg_control_recovery()).min_recovery_end_timeline, (pg_control_checkpoint()).timeline_id) END,

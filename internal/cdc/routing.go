@@ -54,6 +54,9 @@ SELECT ARRAY(SELECT format('%s.%I', relnamespace::regnamespace, relname) FROM ch
 
 // ReadRouting reads the routing of a table, whose name is in schema.table form. It requires no privileges, and finds
 // nothing if the table does not exist.
+//
+// Ebb does not stream the child tables instead, because triggers often create them on demand, and
+// no publication would include those. Nor does it disable a trigger, which is the service's code.
 func ReadRouting(ctx context.Context, db pgsession.Database, table string) (Routing, error) {
 	rows, _ := db.Query(ctx, routingSQL, table) // CollectExactlyOneRow returns the error
 	routing, err := pgx.CollectExactlyOneRow(rows, pgx.RowToStructByPos[Routing])

@@ -19,6 +19,9 @@ import (
 // Call it after creating the publication and before registering the source. It is safe to interrupt
 // and repeat. It returns a [*GapError] if a registered source has lost its slot, because a new one
 // would hide the missed rows. If the slot exists without a record, the prior rows remain unknown.
+//
+// It replaces a slot only to finish its own interrupted setup. Even an idle slot may belong to a
+// stopped installation, whose recovery would deliver the same rows again.
 func StartSource(ctx context.Context, ebb Writer, spec *sources.Spec, dsn, slot string) (created bool, err error) {
 	conn, err := pgsession.Connect(ctx, dsn, "ebb-source")
 	if err != nil {

@@ -48,7 +48,8 @@ func ResolveAggregates(files []*config.Spec, known sources.Set, registered []*sa
 }
 
 // CheckSource returns a *yamlfile.Problems if the aggregate of s is not one of the active sources.
-// Sagas would otherwise complete without the destination.
+// Sagas would otherwise complete without the destination. Before the first source there are no
+// sagas, so a project may start with its destinations.
 func CheckSource(s *config.Spec, known sources.Set) error {
 	names := known.Names()
 	if slices.Contains(names, s.Aggregate) {

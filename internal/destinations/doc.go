@@ -6,6 +6,9 @@
 // Package apply registers what a [Plan] proposes. Consumers and the compensator read no files:
 // a [Runner] starts, restarts and stops their work for the latest version of each destination.
 //
+// Files are not checked against event schemas, because Ebb sees a source's schemas only in its
+// records. A file's test cases find a misspelled field.
+//
 // # Refusals
 //
 // [NewPlan] first checks each file on its own. It refuses a file that

@@ -15,6 +15,11 @@ import (
 // Env holds the connections and names of one installation. Package service builds it once per
 // process, and tests use testkit.Env. A component embeds it in its configuration, applies no
 // defaults to it and never closes its pool.
+//
+// With separate fields in each component, a caller that forgot the namespace or the TLS options
+// would still compile. An Env is a value, so a component can derive one with more log attributes.
+// Leaf libraries, the embedded servers and the public APIs take plain parameters, because they are
+// used without an installation.
 type Env struct {
 	// Pool connects to Ebb's database. It is nil in a process that does not pool connections to it.
 	Pool *pgxpool.Pool

@@ -9,6 +9,14 @@
 // too. Apply takes the operator's [Decisions] and is the only method that writes. It reads again whatever
 // may have changed since the plan, so a stale plan cannot make it restore or resend the wrong events.
 //
+// No flag tells the code that it is in a dry run, because a dry run never calls the code that
+// writes. An option that changes what counts as lost, such as a takeover, is an input of the plan.
+// The other decisions apply afterward.
+//
+// `ebb recover` first applies pending migrations and registers lost schemas, because a plan needs
+// both. It recovers Ebb's database, then each stream, and resumes the connectors last. Kafka
+// Connect does not record who has stopped a connector, so only a paused one stays halted.
+//
 // # Model
 //
 //	owner     reject another installation's database, a copy of a running one, or an unknown address (read-only)
@@ -31,6 +39,23 @@
 // [TrackEndOffsets] records the topics' end offsets every few seconds, first in the database and
 // then in Kafka. The database therefore has an offset for each topic, and a rewind is detected even
 // if no consumer has read anything since.
+//
+// # When the reach is unknown
+//
+// A recovery reads the sources' topics to their end, and puts every new event in doubt, in these
+// cases:
+//
+//   - A process has not reported in time. It may have been killed or frozen, and may have stored
+//     anything.
+//   - Kafka has lost records, which may include an announcement, or the record through which an
+//     event was first stored.
+//   - The identity topic was recreated or truncated, or has expired beyond the last fence.
+//   - The database has never been used, so it cannot tell whether the identity topic is complete.
+//   - Kafka has a result for an event beyond the reach, which proves the reports wrong.
+//
+// Even with a known reach, a later cancel has its undos in doubt if its aggregate was open in the
+// restored database, or changed in the lost period. A rejection or an operator may have started the
+// same undos without leaving a record.
 //
 // # Invariants
 //

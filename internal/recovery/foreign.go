@@ -10,9 +10,11 @@ import (
 	"github.com/ebbline/ebb/internal/wording/suggest"
 )
 
-// A copy that has taken over publishes results like any other database, although it may have called a sandbox. Kafka
-// cannot tell those from the results of a successor, so the operator decides. A successor's results are imported. A copy's are never
-// repaired: production gets an empty Kafka, and recovers as after the loss of both stores.
+// A copy that has taken over publishes results like any other database, although it may have called
+// a sandbox. Kafka cannot tell those from the results of a successor, so the operator decides. A
+// successor's results are imported. A copy's are never repaired: production gets an empty Kafka,
+// and recovers as after the loss of both stores. A copy's records would otherwise stay in Kafka,
+// where the webhooks, the audit and every later recovery would have to skip them.
 
 // Foreign describes what was published while another database owned Kafka. If this database had also lost commits of its
 // own, they are included.

@@ -41,6 +41,10 @@ type Config struct {
 	// Takeover makes this database the owner of Kafka even if it belongs to another installation,
 	// services are running on another copy, or no service has used this address. Those services stop.
 	// It is the address of the database that it displaces (see [dbidentity.Owner]), or empty for no takeover.
+	//
+	// It names an address because a new staging database with production's brokers looks like
+	// production without a backup. A flag without a value would stop production without ever naming
+	// it.
 	Takeover string
 	// ImportForeign is required if another database has used Kafka, and invalid otherwise. An unfinished
 	// recovery remembers it.

@@ -146,8 +146,10 @@ func previewSources(ctx context.Context, cfg Config) ([]*StreamResult, error) {
 
 // repairSources repairs the sources that require it. A failure does not affect the others.
 //
-// Some losses leave no trace but in the rows, such as those of a slot that Debezium has recreated. The monitor's
-// audit finds them. Unless the sources are audited, an operator's recovery therefore compares the rows.
+// Some losses leave no trace but in the rows, such as those of a slot that Debezium has recreated.
+// The monitor's audit finds them. Unless the sources are audited, an operator's recovery therefore
+// compares the rows. Doing that always would make clearing a failover's warning as slow as a
+// restore.
 func repairSources(ctx context.Context, cfg Config, d Decisions, audited bool) ([]*StreamResult, error) {
 	// A source's loss is accepted only with --source, because the operator may not have seen it yet.
 	d.AcceptLoss = false

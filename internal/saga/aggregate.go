@@ -121,6 +121,9 @@ type Saga struct {
 
 	// OutlivesCreate is set if the aggregate's create was undone, and the saga was not compensated
 	// with it. It is not set for the cancel itself, or for the notices that follow it.
+	//
+	// The flag is stored, because each transition would otherwise park again what an operator has
+	// just retried.
 	OutlivesCreate bool
 
 	// Lost history.
@@ -207,6 +210,9 @@ func compareSagas(x, y *Saga) int {
 
 // rankInVersion orders the events that share a version, as when one transaction places an order and
 // edits it.
+//
+// A cancel comes last, so that it covers its own version. Otherwise, a service that does not raise
+// the version for a cancel would leave its customer charged.
 func (s *Saga) rankInVersion() int {
 	switch {
 	case s.isAttempt():

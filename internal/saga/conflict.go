@@ -11,6 +11,9 @@ import "errors"
 //
 // An operator then dismisses the conflict, or changes the step with AcceptSuccess or AcceptFailure.
 // A COMPLETED saga is RUNNING again once AcceptFailure has parked one of its steps.
+//
+// An accepted failure parks its step and does not compensate the saga, because the order may have
+// shipped, and the operator may prefer to charge again.
 
 // Conflict tracks a delivered result that contradicts a step's final result.
 type Conflict uint8

@@ -15,6 +15,9 @@ import "net/http"
 //
 // A step that is not in doubt uses the new connection at once. Restoring the earlier connection
 // lifts all of these rules.
+//
+// A lookup before every resend would need no record of the connection. But "not found" counts only
+// after Rules.ConsistencyDelay, so an ordinary timeout could then take hours.
 
 // Connection identifies where a request goes, and as whom. Both fields are fingerprints. One that is
 // empty or [Unresolved] is unknown, and counts as unchanged.

@@ -15,6 +15,13 @@ import (
 // Neither a delayed step nor one that waits for it holds up a cancel, even if it is a pivot; see
 // hasDuePivot. Nor is either put in doubt by a lost period that ends before its time; see
 // stepsUnsentDuring.
+//
+// Waiting for a delayed pivot could keep a canceled order's money for days, and then make the call
+// anyway.
+//
+// A sleeping step needs no state or loop of its own, because it waits as a retry does. Its first
+// claim renders the request and discards it, so a broken template shows while there is still time
+// to correct it.
 
 // MaxDelay is how far a step's time may lie after its event, which is about ten years. A later time
 // is more likely a placeholder for "never", such as 9999-12-31.
@@ -22,6 +29,9 @@ const MaxDelay = 3650 * 24 * time.Hour
 
 // Delay is a destination's rule for the time of its calls. The caller evaluates it. At most one
 // field is set.
+//
+// It is a duration or a path, and not an expression, because the process that stores an event may
+// not serve the destination.
 type Delay struct {
 	// Duration counts from the event's time.
 	Duration time.Duration `json:",omitempty"`
@@ -103,6 +113,9 @@ func (s *Saga) HasSleepingStep() bool {
 
 // SendNow ends a step's delay. Its result counts as usual, so a rejection compensates the saga.
 // SendNow may return ErrNoStep, ErrNoDelay or an error of Retry.
+//
+// It is separate from Retry, because a step whose path was corrected must sleep after its retry. If
+// a second retry sent it, a repeated command would send calls early.
 func (a *Aggregate) SendNow(env Env, id ID, dest string) error {
 	_, t := a.findStep(id, dest, Do)
 	switch {
@@ -134,6 +147,9 @@ func (a *Aggregate) SendNow(env Env, id ID, dest string) error {
 // down. Ebb sends the order, and reads the cancel at 18:05. Keeping it unasked would charge a
 // customer who canceled in time. But the meal is being cooked, and the service's clock may be
 // wrong, so the time never undoes anything by itself.
+//
+// The result is stored instead of the time, because the time of a second cancel would hide a timely
+// one.
 func (a *Aggregate) CompareCancelTime(limit int64, writtenAt Instant) {
 	if writtenAt == 0 {
 		return

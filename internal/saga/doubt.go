@@ -14,6 +14,9 @@ package saga
 // For example, a charge that times out has AttemptInDoubt. A charge that succeeded, and that
 // [Aggregate.Resend] has reopened, has SuccessInDoubt. If the resend then times out, it has
 // ResendInDoubt.
+//
+// It is one value, because separate flags would allow combinations that mean nothing, such as a
+// resent success that is not in doubt.
 type Doubt uint8
 
 // Kinds of doubt.

@@ -12,6 +12,9 @@ import (
 // released if the operator records that call after all or finds it no longer needed, and a retry
 // sends them anyway.
 //
+// A dependent call parks when its turn comes, and not at the skip, because a later event may have
+// replaced the missing call by then.
+//
 // A notice that runs out of retries needs no operator; see [Step.IsNotice].
 
 // Errors returned by ResolveNotNeeded.
@@ -170,6 +173,9 @@ func (a *Aggregate) LacksCall() bool { return slices.ContainsFunc(a.Sagas, (*Sag
 // ResolveNotNeeded records that the saga no longer needs a call that was given up, for example
 // because a later event has replaced it. The steps that depend on it run. ResolveNotNeeded may
 // return ErrNoStep, ErrNotGivenUp or ErrEffectUnknown.
+//
+// It is an action of its own. If a second skip had that meaning, running one command twice would
+// report the order as paid.
 func (a *Aggregate) ResolveNotNeeded(env Env, id ID, dest string, dir Direction) error {
 	s, t := a.findStep(id, dest, dir)
 	switch {

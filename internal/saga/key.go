@@ -10,6 +10,11 @@ import (
 
 // KeySecret is the random secret from which an installation derives its idempotency keys. Without
 // it, a key cannot be computed from the saga ID or from other keys.
+//
+// Keys are encrypted saga IDs, and not hashes, so that a search or a callback finds the saga of a
+// key without an index. The secret is created with the schema, so every backup has it. It is also
+// published to Kafka, so it survives the loss of the database. A configured secret would be copied
+// to staging with the other settings.
 type KeySecret [32]byte
 
 // Key returns the Idempotency-Key shared by all attempts of a step's nth request, counting from 1

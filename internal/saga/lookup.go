@@ -3,7 +3,8 @@ package saga
 import "cmp"
 
 // A lookup asks the destination whether a call in doubt took effect. "Rejected" and "not found" are
-// definitive only once no request of the step can still be in flight (G3).
+// definitive only once no request of the step can still be in flight (G3). Trusting a rejection
+// sooner could leave a charge that is never refunded.
 
 // resolve schedules an attempt to determine whether the step took effect. A step that awaits a
 // callback is due only at its deadline.

@@ -9,6 +9,10 @@ import (
 // HistoryInDoubt. Restore first reapplies the results that Kafka still has. These rules apply to
 // the remaining calls.
 //
+// This doubt differs from that of a lost response, because most of these calls were never sent.
+// Resending them all would issue a ticket for a declined card, and charge canceled orders in order
+// to refund them.
+//
 // Doubt follows `after`. A ticket that runs after a charge can have been sent only if the charge
 // succeeded. The ticket therefore stays WAITING while the charge is in doubt, even during
 // compensation. Its doubt ends if the charge was rejected or never made.

@@ -20,6 +20,12 @@ import "slices"
 //     such as emails; see [Step.IsNotice].
 //   - An event whose owed call was dropped runs again if an effect remains; see dropped_call.go.
 //
+// If the events after a parked one did not wait, a stray shipment would let an edit charge a
+// canceled order.
+//
+// An event that has been undone stays undone, even if its own create arrives afterward, because the
+// service may have acted on its outcome. An event that has only parked joins the new lifecycle.
+//
 // A saga with parked calls stays RUNNING. The order needs action until an operator retries them,
 // completes them manually, gives them up or compensates their event.
 //

@@ -15,6 +15,18 @@ import (
 //
 // Compensation then sends an abort before each poll, proceeds without the result, or only waits;
 // see [Abort]. A success that arrives after all is undone.
+//
+// A timeout is not a rejection, because a customer may pay at any moment. A step that is undone
+// later stays pending too. Abandoning it would stop its polls, and lose a payment that no webhook
+// reports.
+//
+// The response to an abort decides nothing. An API refuses to abort a request that has just ended,
+// and may accept an abort that then loses the race.
+//
+// A timeout that a poll has confirmed is not the destination's failure, so it gives the saga no
+// Cause, and does not count toward a compensation hold. A missing callback does name its
+// destination. After a restore, it parks the step instead, because the callback may have been
+// acknowledged and lost.
 
 // Abort is what compensation does about a pending do step.
 type Abort uint8

@@ -13,6 +13,9 @@ import (
 // it builds on; see followsStep. Once it has succeeded, only an operator's Compensate can undo it.
 // The exception is a pending pivot that succeeds after its timeout has started compensation.
 //
+// Until it has succeeded, a pivot protects nothing against a rejection. An outage of its
+// destination therefore does not keep a failed saga open.
+//
 // A cancel gets one decision for each lifecycle; see decideCancel. That decision needs the sagas of
 // all earlier events, so the caller ingests them before the cancel. The first row that matches
 // applies:

@@ -3,7 +3,8 @@ package saga
 import "cmp"
 
 // ReasonCode classifies a step's Reason or its Failure. Logic and headlines depend on the code,
-// never on the text, which is a detail for operators and may change.
+// never on the text, which is a detail for operators and may change. An operator may also have
+// written the text, and an erasure removes it.
 //
 // The values are stored in the database and in journal checkpoints. Step events have no code field,
 // because the code of a terminal step comes with a checkpoint, or follows from the order of the

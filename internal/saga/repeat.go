@@ -13,6 +13,10 @@ import (
 // uncompared, and its steps park. An operator who skips them all makes it a repeat. One who sends
 // any takes it for new. The rule "once" can leave such a doubt too; see [Aggregate.DoubtOnce] and
 // [Aggregate.DoubtRepeatsAfter].
+//
+// An uncompared event is not a dead letter, because a cancel could overtake that. The rule "once"
+// compares across the whole aggregate, because a late copy from an earlier attempt would otherwise
+// charge twice.
 
 // ErrRepeat is returned by Join and Compensate for a [Repeat].
 var ErrRepeat = errors.New("event repeats an earlier one, and makes no calls")

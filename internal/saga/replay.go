@@ -11,6 +11,9 @@ import (
 // and only until they have finished once, so waiting cannot keep a missed call in order. Instead,
 // a replay is refused if it comes too early or too late. The latest files decide that, because the
 // older ones may not know the missed destination.
+//
+// A replay never tests a condition again. The later steps have run without the call, and a fallback
+// or an operator may have done its work.
 
 // ErrReplayOutOfOrder is returned by Replay and CheckLateCall for a call that would break the order
 // of the files' `after`.

@@ -9,6 +9,8 @@ import (
 // the effect, and uses the same key. Redo is for a call that was wrong: it undoes the call, and
 // then makes it again with a new key.
 //
+// Calls that went to a sandbox need Resend too. Redo would send the sandbox's IDs to the live API.
+//
 // A completed saga stays COMPLETED meanwhile, as it does for a step that Join has added. A
 // rejection parks the step. When the last such step succeeds, the saga publishes another
 // SagaCompleted.

@@ -8,6 +8,9 @@ import (
 // A failure that is not a rejection is retried after a backoff. An outage never starts
 // compensation, and its attempts do not count toward Rules.MaxAttempts (G10). That covers NOT_SENT,
 // MISCONFIGURED and RETRY, and an unknown outcome while the destination is down.
+//
+// A step that fails alone cannot be told from an outage, and parking it would need an operator
+// after every short one. Its attempts therefore count only once another saga has had a response.
 
 // handleNotProcessed handles a destination that is unreachable, misconfigured or throttling (G10).
 // The attempt is neither counted nor treated as a rejection, so only Rules.MaxElapsed limits the

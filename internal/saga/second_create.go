@@ -18,6 +18,13 @@ import (
 //
 // An extra create that an operator has sent begins a lifecycle after all if it outlives the first
 // one.
+//
+// A second create cannot simply become a dead letter, because its fate is unknown when it is
+// stored. Whether the first one stands depends on results, which a recovery restores last. A cancel
+// can also be kept after the second create has become a saga.
+//
+// An extra create keeps the position of its version, even if it sorts before the create that
+// stands. The store's indexes order sagas by version, so a position must not depend on the kind.
 
 // ErrExtraCreate is returned by Join for an [ExtraCreate].
 var ErrExtraCreate = errors.New("event creates an order that already exists")

@@ -153,6 +153,9 @@ type Step struct {
 
 	// SentAfterLoss marks a call that is known to have had no effect in its saga's lost period, and
 	// was sent afterward. Its undo is not in doubt. Another loss clears it.
+	//
+	// It is a flag, and not a copy of Saga.LostUntil, because a second recovery can leave that time
+	// unchanged.
 	SentAfterLoss bool
 }
 

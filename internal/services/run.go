@@ -29,6 +29,14 @@ type RunConfig struct {
 
 // RunAll runs the services of [AddAll] in production, until ctx is canceled or one of them fails. It is the body of both
 // `ebb run all` and ebb.Run, and therefore changes no setting of the process.
+//
+// It neither migrates nor applies files. Two replicas with different files would overwrite each
+// other's versions during a rollout, and a faulty file should fail where someone is watching.
+//
+// It has one pool, under the owner's role. The monitor needs that role, and several pools in one
+// process would not keep a compromised console from using it. That pool opens no connection until
+// Kafka has confirmed the database's identity, so the monitor's checks wait if Kafka is down at the
+// start.
 func RunAll(ctx context.Context, cfg RunConfig) error {
 	svc := cfg.Service
 	svc.Handlers = cfg.Handlers.Names()
@@ -64,6 +72,9 @@ func RunAll(ctx context.Context, cfg RunConfig) error {
 
 // RejectSeparateSettings returns an error if the environment has a setting that only the separate services can honor.
 // program names the caller of [RunAll].
+//
+// A team that runs Kafka Connect gains little from saving a few small processes, so one process
+// supports only the relay.
 func RejectSeparateSettings(program string) error {
 	if os.Getenv("EBB_CONNECT_URL") != "" {
 		return errors.New(program + " streams with the relay, and does not support EBB_CONNECT_URL; unset it, or run the separate " +

@@ -7,6 +7,10 @@
 // idempotency. The test uses only the binary, the service's SQL, the servers' administration and the
 // APIs' ledger.
 //
+// Recovery scenarios belong here. Package tests run the rules of a recovery in one process. The
+// end-to-end and container suites keep only what neither can show, such as `ebb up`, Kafka Connect
+// and the commands of the guides.
+//
 // This package is not a supported API, and can change in any release.
 //
 // # The check

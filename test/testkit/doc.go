@@ -19,9 +19,18 @@
 // the test finishes, testkit resets the pool's sessions and terminates all others. It then returns
 // every table and sequence to the state in which the migrations left it.
 //
-// A test may change anything else, too. For example, it may add a trigger, revoke a privilege or
-// create a replication slot. After the reset, testkit compares the rows and the catalog with their
-// first state. If they differ, it drops the database instead of lending it again.
+// Tests borrow connections because a new one must load the catalogs and plan every statement again,
+// which costs more than a copy of the database. A schema for each test would not work, because
+// Ebb's schema has a fixed name. Nor would a rollback, because most tests commit from several
+// connections. The catalog decides what is reset, because a list of tables would miss the next one
+// that a migration adds.
+//
+// End-to-end tests get new databases, because Ebb creates publications and slots when it starts,
+// and a child process cannot borrow connections.
+//
+// A test may change more than rows. For example, it may add a trigger, revoke a privilege or create
+// a replication slot. After the reset, testkit compares the rows and the catalog with their first
+// state. If they differ, it drops the database instead of lending it again.
 //
 // Dead rows and prepared statements reach the next test. So does what PostgreSQL cannot reset in a
 // session: a custom setting such as app.tenant becomes empty instead of NULL, and a replication origin
@@ -36,6 +45,9 @@
 // its tests ran. The server's address and the temporary directory differ in every run, so testkit
 // reads EBB_TEST_DSN and EBB_TEST_TMPDIR before the tests start. Pass -count=1 to repeat the tests on
 // another server.
+//
+// The cache does not see what a child process reads. The tests that run the binary therefore depend
+// on its digest, and those that run shells, compilers or containers need -count=1.
 //
 // # External Kafka and registry
 //

@@ -1,5 +1,8 @@
 // Package compose finds a project's running Docker Compose stack, and builds the command line that runs
 // ebb inside it. Only there do the addresses in a project's files and secrets resolve.
+//
+// Connecting from the host instead would need every address twice. A command could then accept a
+// source that the services cannot reach.
 package compose
 
 import (

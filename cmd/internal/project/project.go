@@ -6,6 +6,9 @@
 // The one program's image is built from Ebb's Go module, and not from a published image. One go.mod thus selects the
 // engine in the program and the ebb command that migrates its database. The same Dockerfile serves a project with and
 // without handlers, so adding the first handler changes no file.
+//
+// A new project has no source, because an example that only `ebb up` can run would be a problem in
+// every other deployment.
 package project
 
 import (

@@ -18,6 +18,10 @@ const secretsDir = "secrets"
 // the files in it. It returns a warning for whatever they may be unable to read.
 //
 // It leaves alone a directory that belongs to the containers' group and is closed to other users.
+//
+// It uses an access control list. The containers run as another user, so mode 0700 would lock them
+// out, and only root can give a directory to their group. They cannot run as the directory's owner,
+// who is often root, or in the owner's group, which other users may share.
 func protectSecrets(dir string) (warnings []string, err error) {
 	info, err := os.Stat(dir)
 	if err != nil {

@@ -2,6 +2,8 @@
 //
 // The pages need neither the database nor a sign-in. They hold nothing about the installation, and
 // operators need them most while the database is unusable.
+//
+// They are embedded, because a website could be unreachable, or describe another release.
 package manual
 
 import (

@@ -3,6 +3,14 @@
 // A Gate loads the users file and authenticates each request by a trusted proxy header, a token, or
 // a session, which a person starts with OpenID Connect or by entering a token. Handlers behind it
 // call Require to check the user's role.
+//
+// The key of OpenID sessions comes from a file that all replicas share. A key in the database would
+// let every backup sign an admin's session. A key that each process generates would sign users out
+// whenever a request reached another replica.
+//
+// A scoped role reaches only the routes that name it, so a new route is closed to it. A Viewer
+// cannot be limited to some sources. The status, the search and the audit log all mix sources, so
+// each query would need a filter, and one omission would leak.
 package signin
 
 import (

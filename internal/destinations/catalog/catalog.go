@@ -7,6 +7,9 @@
 // type is a placeholder that the user must replace. If a template runs on a later event than the
 // destination that it depends on, its lines `pivot: false` and `on_rejected: compensate` become
 // `pivot: event` and `on_rejected: park`.
+//
+// A template rejects only what the vendor declines. An error in credentials or configuration must
+// never start compensation.
 package catalog
 
 import (

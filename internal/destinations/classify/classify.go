@@ -4,6 +4,11 @@
 // Only a rule of the destination file makes a response a success or a rejection. A response that
 // matches no rule is classified by HTTP's own semantics, which can delay or park a step but never
 // end it or start compensation.
+//
+// Ebb does not retry an unmatched response, because it would get the same one. The response leaves
+// the step in doubt, even with a 4xx, because some APIs do the work and then report an error. A
+// poll or a lookup never inherits a rejected rule, because an error that rejects a call means only
+// that the query has failed.
 package classify
 
 import (

@@ -238,6 +238,8 @@ func (p *fileParser) compensationHold(n *yamlfile.Node) {
 func (p *fileParser) retry(n *yamlfile.Node) {
 	r := &p.spec.Rules
 	m := p.Fields(n, "retry", "max_attempts", "max_elapsed", "base", "max", "retry_after")
+	// Nine attempts outlast several minutes of errors, so that the status names the trouble before
+	// an order parks. A cancel may wait for as long. Twice as many attempts would take an hour.
 	r.MaxAttempts = p.Integer(m.Get("max_attempts"), "retry.max_attempts", 9, 100)
 	r.MaxElapsed = p.Duration(m.Get("max_elapsed"), "retry.max_elapsed", 24*time.Hour, time.Second, 90*24*time.Hour)
 	r.BackoffBase = p.Duration(m.Get("base"), "retry.base", 2*time.Second, time.Millisecond, time.Hour)

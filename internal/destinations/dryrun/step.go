@@ -3,6 +3,9 @@
 // `ebb check`.
 //
 // Nothing is sent, and references to the environment are not resolved.
+//
+// There is no way to record the expected results of a test case, because that would approve
+// whatever the file does.
 package dryrun
 
 import (

@@ -15,6 +15,9 @@
 //	                     poll, lookup, callback
 //	both                 redaction, so that newly redacted fields also cover older steps
 //
+// An unchanged template shows that new result rules are a correction. Otherwise they may describe
+// another endpoint. Polls are live so that a wrong one can be corrected while steps wait.
+//
 // The pinned version is loaded before the call, because it is needed to classify the response and
 // render the undo.
 //

@@ -21,6 +21,9 @@ import (
 //
 // The format has few names because Ebb stores each request twice: in ebb.requests, and in a step event. It is text so that
 // PostgreSQL can search it.
+//
+// The event's type and time stay in the request, although ebb.events has them too. A recovery reads
+// events from Kafka again, and a republished record may have another time.
 
 // stored is the persisted form of a request. If anything is redacted, Request is a masked view for
 // display and Encrypted holds the encrypted original.

@@ -16,5 +16,7 @@
 //   - Evaluation is deterministic, and bounded in time and memory.
 //   - Evaluation errors name the expression and types, never values.
 //
+// The function round has no default mode, because the mode decides who gets the cent.
+//
 // docs/reference/destinations/expressions.md describes the language for users.
 package expr

@@ -1,5 +1,14 @@
 // Package gocall invokes Go handlers and classifies their results, as package httpcall does for
 // HTTP. Applications use package consumers instead.
+//
+// An output that cannot be stored still counts as a success, because a retry could duplicate the
+// effect. An undo has its own FindUndo, because a Find that searches for charges would report every
+// refund as missing.
+//
+// Only the handler's process knows its Go types, so that process checks the file, and `ebb apply`
+// cannot. A mismatch stops the destination, but not the process, which may serve other handlers. It
+// parks nothing, so a correction needs no retry. A field is optional by its type and its JSON tag,
+// because a tag of Ebb's own would not work on an SDK's types.
 package gocall
 
 import (

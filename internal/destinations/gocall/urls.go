@@ -36,6 +36,9 @@ var (
 //	Post "https://api.example.com": EOF
 //
 // A URL starts with a scheme and "://". It ends at its closing double quote, or else at the next white space.
+//
+// It works on the text, because wrapping an error with %v loses its type. It has no patterns for
+// keys and tokens, because no list is complete, and a user could not tell what it covers.
 func reduceURLs(message string) string {
 	message = omitMalformedURLs(message)
 	var reduced strings.Builder

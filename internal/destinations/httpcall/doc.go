@@ -42,6 +42,10 @@
 //   - Credentials are added at send time and never appear in an Exchange. Sensitive response
 //     headers are masked, and echoed credentials are scrubbed (G13).
 //
+// A proxy is set for each file, and not through HTTPS_PROXY, because it bypasses the checks of
+// addresses. A request through a proxy counts as sent only once the tunnel and the TLS session are
+// established.
+//
 // # Errors
 //
 // Send always returns an Exchange. Exchange.Err, if set, is an *Error with the host and a fixed

@@ -9,7 +9,7 @@
 // # Invariants
 //
 //   - Acknowledged records survive kill -9 without duplicates. Power loss may drop the latest
-//     records unless Sync is set. See also BrokerConfig.Resent.
+//     records unless Sync is set. See also BrokerConfig.Republishable.
 //   - A schema ID is never reassigned, because records refer to it for as long as they exist.
 //   - Only one process uses a data directory or registry file at a time. This is enforced by a file
 //     lock that the operating system releases on exit.

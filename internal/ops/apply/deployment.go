@@ -20,6 +20,12 @@ import (
 // It must be able to serve its files, and also whatever stays in use without a file. For example, a rollback may take away
 // a destination's file together with its secret. Only a prune removes the destination, so every order would wait for a call
 // that nobody can make.
+//
+// Such a rollback is refused, even for a handler that has never run. The alternatives would be to
+// stall every order, or to prune without being asked.
+//
+// A file that moves a call to another event is an error too, and not a warning, because nobody
+// reads the log of a check that passes.
 type Deployment struct {
 	// Store holds the installation's registered sources and destinations.
 	Store *sagastore.Store

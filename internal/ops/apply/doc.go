@@ -4,11 +4,14 @@
 // A pass compares all files with the registered state, and applies sources, then their Debezium
 // connectors, then destinations. [Run] makes one pass, and a [Watcher] makes one after each change
 // to the files or the registered state. The files always win, so applying old files rolls back.
-// Passes of all processes take turns.
+// Passes of all processes take turns. An unchanged source is checked again only by a dry run,
+// because the health checks report on its stream.
 //
 // A file that fails is stored as a [Problem] until a later pass applies it or no longer finds it. Only a
 // Watcher retries a file. After a failed [Run], the deployment has stopped, so its files must not take
 // effect later. [RetryConnectors] completes the sources that it has registered.
+//
+// Problems are rows, because a log line or a heartbeat disappears with its process.
 //
 // [Check] validates the same files offline.
 //
@@ -26,6 +29,10 @@
 //
 // A source file is refused if it takes away a declaration that an active destination needs. Package
 // destinations lists the refusals of destination files.
+//
+// A pass makes its plan once. If it planned again after a slow source, a first successful call in
+// between could turn a change into a refused move, and leave the source applied without its
+// destinations.
 //
 // # Removal
 //

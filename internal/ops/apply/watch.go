@@ -29,6 +29,8 @@ const (
 //
 // While several Watchers run, none undoes the changes of other processes, or they would register
 // their versions in turn without end. [Watchers] reveals that state.
+//
+// Watchers do not elect a leader, because that could keep the files of a new deployment waiting.
 type Watcher struct {
 	cfg      Config
 	presence presence

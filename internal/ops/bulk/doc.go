@@ -11,6 +11,9 @@
 // A preview applies the transition and discards it. Each item keeps the fingerprint of its
 // saga.Impact, which must be the same when the transition is applied under the aggregate's lock.
 //
+// Comparing a count or a hash of the selection instead would keep failing while new orders arrive.
+// A fingerprint of a saga's whole state would change with every poll.
+//
 // An operation is a row in ebb.operations with one item per step or aggregate in
 // ebb.operation_items, which Start copies from the plan. A [Runner] then executes it, so the
 // command may exit. The compensator hosts the runner.
@@ -31,6 +34,10 @@
 // item that is blocked by a callback, an operator or another step has no call to make, so it counts
 // as neither a success nor a failure. One whose destination is paused does hold up its lane, which
 // would otherwise all be sent untested when it resumes.
+//
+// A resolution succeeds even if the call that it frees is rejected. Otherwise, three declined cards
+// would leave the other answers unrecorded. The compensation hold still stops a long run of
+// rejections.
 //
 // # Invariants
 //

@@ -28,6 +28,9 @@ type doubtfulCall struct {
 // question returns the ID of the call's row. An answer is true only of the attempts that the operator has looked for, so the
 // ID changes with each further one. The epoch counts the attempts that Ebb has recorded, and sentUntil covers those that a
 // failover may have lost.
+//
+// With the epoch alone, a failover that loses the resend which a sheet has caused would let the
+// same sheet charge again.
 func (c doubtfulCall) question() string {
 	return sheet.QuestionID(c.Saga, c.Dest, c.Dir, c.Epoch, c.sentUntil.UnixMicro())
 }

@@ -50,6 +50,9 @@ const (
 // For Replay, Resend and Redo, Destination is the receiver, and the period applies to each event rather than to the
 // creation of its aggregate. For Resend, it is the period that the destination lost, so it applies to the calls. Sending calls
 // now also goes by their events, because a delay counts from the event.
+//
+// Selecting a resend by its events would silently miss a late call for an early event. A cancel
+// does not accept a destination without a step or a cause, which would match nearly everything.
 type Selection struct {
 	Action Action
 	inspect.Filter

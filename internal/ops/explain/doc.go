@@ -12,6 +12,11 @@
 //	Queue.Stall             why the calls to a destination wait
 //	DeadLettersAdvice       the question that decides between retrying and dismissing
 //
+// The store keeps codes and facts, and never a command, so advice does not go stale when the state
+// or the command line changes. Chains of error text could not be grouped or filtered either. The
+// answers for a parked step are the actions that the state machine allows, so a new reason code
+// needs no advice of its own.
+//
 // The files headline_*.go hold the sentences, and advice.go chooses the commands. A new title needs an entry in
 // docs/guides/troubleshoot.md.
 package explain

@@ -28,6 +28,9 @@ type Config struct {
 // even if ctx is canceled. A flow that fails is not an error; see Result.Failure.
 //
 // The error is [ErrInstallation] if the database of cfg.DSN has Ebb's tables.
+//
+// Each flow gets a copy of a template. Emptying one database would be faster, but would need a list
+// of the tables, from which a new one could silently be missing.
 func Run(ctx context.Context, cfg Config) (results []Result, err error) {
 	databases, err := newScratch(ctx, cfg.DSN)
 	if err != nil {

@@ -14,6 +14,23 @@
 // Checks only read, except that the monitor stores the gaps that it finds, and that one check tries a
 // write and rolls it back. They make catalog queries and metadata requests, and never scan finished sagas.
 //
+// A process runs a check itself if it can, so that a fix shows at once. No check compares files
+// with a local directory, because its result would depend on where the command runs. Services
+// report through heartbeats in PostgreSQL, because `ebb status` can run anywhere, and cannot
+// discover their endpoints.
+//
+// # Waiting
+//
+// The status says to wait only while that can help, and no alert fires for what it says to wait
+// for. A running recovery is recognized by its lock, which ends with its process. Whatever is
+// starting remains an error, so that a script which waits for a clean status also waits for the
+// services.
+//
+// A read-only database gets no suggested command, because that setting may be the fence of an old
+// primary.
+//
+// Readiness describes only a process. A broken source must not take the monitor out of service.
+//
 // # Adding a check
 //
 // Write a function that takes a probe, add it to the catalog, give each new [inspect.Code] a headline, and

@@ -23,6 +23,19 @@
 //   - Lists, filters and searches use only what is left after masking. That includes the customer and
 //     search IDs, except that an admin may match masked ones.
 //
+// A value in another step's response is masked when it is shown, and not when it is stored, because
+// a later step or an undo must still read it. Viewers cannot open an encrypted event, because it
+// may hold fields that no destination receives, and that no file can therefore redact.
+//
+// # Queries
+//
+// SQL only selects and counts. Where a list has to restate a rule of the state machine,
+// TestSQL_AgreesWithGo compares the two. Nothing restates the ordering rules; ask
+// saga.Aggregate.Waits.
+//
+// A problem is a [Filter], so its count, its list and its bulk action agree. A page reads a bounded
+// number of finished sagas. Counts come from a sample or stop early, and say so.
+//
 // # Failure behavior
 //
 // Sagas and their steps are read as of one moment, but their attempts are read afterward. A saga that

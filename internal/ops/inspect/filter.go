@@ -23,6 +23,9 @@ import (
 // The tags make each field a flag of the CLI and a query parameter of the console and the API.
 // To add a filter, add a field, its line in Terms and its SQL condition, and list the parameter in
 // internal/console/openapi.yaml.
+//
+// The SQL is handwritten, because the index that a query can use depends on how filters are
+// combined.
 type Filter struct {
 	// ID refers to an aggregate or a saga; see Resolve.
 	ID string `json:"id,omitempty" arg:"" optional:"" help:"Aggregate (SOURCE/ID or ID) or saga ID." nonempty:""`
@@ -265,6 +268,8 @@ const (
 )
 
 // SkippedByConditionSQL is the condition that a step t made no call because its condition was false.
+//
+// No index covers it, because ordinary conditions skip many calls.
 const SkippedByConditionSQL = "t.state = 'SKIPPED' AND t.reason_code = '" + string(saga.ReasonSkippedByCondition) + "'"
 
 // eventConditions returns the conditions on an event e and the period of its saga o.

@@ -94,6 +94,7 @@ func (d *Draft) writeIgnore(b *strings.Builder) {
 	others := slices.DeleteFunc(slices.Clone(d.seenTypes), func(eventType string) bool {
 		return slices.Contains(d.CreatedBy, eventType) || slices.Contains(d.CanceledBy, eventType)
 	})
+	// The list is only a comment, because a type that the table has may be a cancel.
 	fmt.Fprintf(b, "# ignore: %s\n", cmp.Or(quoteList(others), "EVENT_TYPE"))
 }
 

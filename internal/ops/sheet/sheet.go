@@ -3,6 +3,10 @@
 //
 // Ebb reads no vendor's report, because only the operator can tell what it covers and what its columns mean. Package bulk
 // finds the questions and applies the answers.
+//
+// A sheet's amount is the order's total, because Ebb does not know which part of it a call moves.
+// The column why_blank is accepted, but not read. It is not called reason, because it does not
+// reach the audit log.
 package sheet
 
 import (

@@ -3,6 +3,9 @@
 // It also explains why a secret file is unreadable. A container runs as a different user than the one
 // who created the file, and sees only part of secrets/. So "permission denied" or "no such file" alone
 // is misleading.
+//
+// The package has a list of Ebb's own paths, and refuses those. A list of allowed directories would
+// be simpler, but secret managers mount their files in many places.
 package secretfile
 
 import (

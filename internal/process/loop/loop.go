@@ -1,5 +1,11 @@
 // Package loop runs polling loops. It logs a repeated failure, such as an unreachable database, once
 // when it starts and once on recovery.
+//
+// A turn that runs long past its deadline fails the liveness check. One that returns errors does
+// not, or an outage would restart every process.
+//
+// The workers' dispatch and the relay's status updates keep their own select statements, because
+// they wait for several kinds of events and are on the hot path.
 package loop
 
 import (

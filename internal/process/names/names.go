@@ -1,5 +1,10 @@
 // Package names builds the names of everything that Ebb creates on shared servers: topics, consumer
 // groups, replication slots, publications and connectors.
+//
+// Each name starts with the installation's namespace, so one prefix selects an installation in ACLs
+// and in a recovery. A process takes the namespace from its configuration, and compares it with the
+// database's. If it only read it from there, a wrong DSN would silently select another
+// installation. A namespace cannot be renamed, because stored offsets refer to the names of topics.
 package names
 
 import (

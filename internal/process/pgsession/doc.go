@@ -18,6 +18,9 @@
 //     terminated, and its pool replaces all sessions. A slow statement or a wait for a lock is not
 //     interrupted. A session that waits for notifications must ping the server more often.
 //
+// No fixed deadline suits every statement. A migration may take an hour, and a dead connection must
+// not cost that long. The check is therefore in the connection, where no caller can forget it.
+//
 // A connection string can override these values, for example with
 // ?idle_in_transaction_session_timeout=30s. It cannot override the isolation level, or the settings
 // that decide how values are written and read as text. These are the same in every session,

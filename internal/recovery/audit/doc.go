@@ -16,12 +16,27 @@
 // have expired or compacted its record. Rows that predate the source, that an operator has accepted as
 // lost, or that belong to another source need no record.
 //
+// The audit compares a table with its topic, and not with the saga store, because retention,
+// erasure, cancels and ignored types all leave rows without a stored event. Consumers check the
+// second hop by their offsets. Missing rows do not stop the stream, because newer ones have been
+// delivered by the time that the audit finds them.
+//
+// Expiry is judged by the records that Kafka still has. Going by retention.ms would raise false
+// alarms after a size limit or a manual deletion.
+//
 // # Cursors
 //
 // A cursor follows an integer ID, a time column or a UUIDv7 ID, and never passes the database's clock.
 // A transaction may commit after the head cursor has passed its rows, so a tail cursor reads each range
 // again at least 120 intervals later. Neither finds a row that is deleted before it is read, or that is
 // committed behind the tail.
+//
+// A scan along a random primary key would read one page for each row. Waiting for the oldest open
+// transaction could not replace the tail, because a service can choose a time or an ID before it
+// begins one.
+//
+// A cursor remembers the timestamp of its last record as a hint for the next search. Unlike an
+// offset, that needs no repair after a topic is recreated or gains partitions.
 //
 // # Lost commits
 //

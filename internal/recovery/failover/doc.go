@@ -17,4 +17,8 @@
 // has the effect of --nothing-lost. The declaration applies only if the replication slot was
 // synchronized from the old primary, because a restored backup has no slot, and only if neither Kafka
 // nor the timeline's history contradicts it.
+//
+// A standby that has lost commits has the same history file and last checkpoint as after a clean
+// switchover, so only a declaration can tell them apart. Without it, every step that is open at a
+// planned switchover is in doubt, including the whole backlog of a paused destination.
 package failover

@@ -9,17 +9,25 @@
 //	skip     the changes at which the slot's reader would stop
 //	accept   the slot's position, and close the gaps
 //
-// Nothing reads the slot during a run, so new rows cannot overtake the missed ones. Records keep their
-// IDs and consumers ignore duplicates, so a killed run is repeated from the start.
+// Nothing reads the slot during a run, so new rows cannot overtake the missed ones. Records keep
+// their IDs and consumers ignore duplicates, so a killed run is repeated from the start. The rows
+// are sent directly to Kafka, because rewriting them to stream them again would put them behind
+// newer rows.
 //
 // The sequence does not know whose stream it repairs. What differs is behind the interface kind, which
 // source.go and own.go implement.
 //
 // # Windows
 //
-// A source is compared in the narrowest [Window] that is sound: the rows after those that the audit has confirmed, the rows
-// since the start of the source, or all. If a partial comparison finds something that the rows outside it could explain, such
-// as an event without a row, a wider window is loaded.
+// A source is compared in the narrowest [Window] that is sound: the rows after those that the audit
+// has confirmed, the rows since the start of the source, or all. If a partial comparison finds
+// something that the rows outside it could explain, such as an event without a row, a wider window
+// is loaded. A window thus never decides that an event is lost.
+//
+// Windows matter because the source is stopped during the comparison. They go by transaction IDs,
+// which no index covers, so PostgreSQL still scans the table, but sends only the window. A gap that
+// the audit has found uses the window since the start of the source, because the audit can find a
+// row an hour late.
 //
 // # Backfills
 //
@@ -38,10 +46,12 @@
 //
 // # Losses
 //
-// A gap is closed as repaired only if the table can still supply its events. That is not the case for a
-// topic without a table, a table whose rows are deleted, a table that a restore has rewound, or one that
-// was pruned past the start of the gap. Such a gap stays open until the operator accepts the loss. If it
-// has stopped the stream, nothing is resent until then, so that the service can publish the events in order.
+// A gap is closed as repaired only if the table can still supply its events. That is not the case
+// for a topic without a table, a table whose rows are deleted, a table that a restore has rewound,
+// or one that was pruned past the start of the gap. Such a gap stays open until the operator
+// accepts the loss. If it has stopped the stream, nothing is resent until then, so that the service
+// can publish the events in order. Events that a restored service has lost are listed, but not
+// undone, because only its team knows whether the customer was served.
 //
 // # Held events and rows in doubt
 //
@@ -55,8 +65,9 @@
 //
 // # Memory
 //
-// Rows, records and events are compared in temporary tables of Ebb's database. The process holds a batch
-// of them, and the missed rows of one aggregate.
+// Rows, records and events are compared in temporary tables of Ebb's database. The process holds a
+// batch of them, and the missed rows of one aggregate. That matters because a table can exceed
+// memory, and a container may have no writable disk.
 //
 // # Failpoints
 //

@@ -28,9 +28,10 @@
 //
 // Nothing inside a promoted copy or a disk snapshot tells it from a successor, but a successor is
 // reached at the same address: the hosts, ports and database of the DSN, and the name of the
-// deployment. Only a process with a stored address may admit or recover a new server instance.
-// Once it has, services at any other address are admitted too, and store theirs. A read-only
-// checker, such as the relay's or the monitor's, admits an instance only for itself.
+// deployment. Only a process with a stored address may admit or recover a new server instance. Once
+// it has, services at any other address are admitted too, and store theirs. A read-only checker,
+// such as the relay's or the monitor's, admits an instance only for itself. A list of allowed
+// addresses in the configuration would not help, because it would be copied too.
 //
 // # Announcements
 //
@@ -39,7 +40,14 @@
 // when it stops. A killed process never reports, so each new process fences off the earlier announcements in
 // its database, and replaces them and the earlier reports with one report. See [Announcer].
 //
-// Every record that was ever stored is thus covered by a report, or by an announcement that awaits one.
+// Every record that was ever stored is thus covered by a report, or by an announcement that awaits
+// one. Heartbeats or group membership could not ensure that, because they expire while a process
+// can still write.
+//
+// The reports are about storing events, and not about claiming steps. Any process may claim a step,
+// and much later, but every claim needs a stored record. Committed offsets cannot replace the
+// reports, because they trail the calls. A log of calls in Kafka would cover killed processes too,
+// but every call would wait for it.
 //
 // A redo, or a compensation whose request has not reached Kafka, is announced in the same topic. See
 // [Announcer.AnnounceUndos].

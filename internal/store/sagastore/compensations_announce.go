@@ -17,6 +17,10 @@ import (
 // Most undos need no notice, because they start when the compensator has read their request from Kafka. The
 // compensations that [Compensations.Sweep] starts have one, and so do redos. The undos of a compensated saga that is reopened
 // have neither a request nor a notice; see [Restorer.OpenAggregates].
+//
+// Waiting for the request instead would stop refunds whenever the relay is down, and a redo has no
+// request. Listing the undos in a process's report would miss those of a killed process. Doubting
+// every cancel from an outage would still miss one that is written a second after it.
 type UndoNotice struct {
 	Saga uuid.UUID `json:"saga"`
 	// Redo is the destination of the step that is redone. It is empty if the saga is being compensated.

@@ -75,6 +75,10 @@ FROM unnest($1::uuid[]) AS id, ebb.checkpoint(id) AS c`
 // transaction ends.
 //
 // The state passes through this process to be compressed, because SQL has no function for that.
+//
+// A checkpoint is the complete state of its saga, so a recovery needs only the latest. A list of
+// changes would be smaller, but useless without the earlier entries. Replaying the operators'
+// commands would not work, because their results depend on transitions that publish nothing.
 func PublishCheckpoints(ctx context.Context, tx pgx.Tx, sagas []saga.ID) error {
 	for ids := range slices.Chunk(sagas, checkpointBatch) {
 		b := &pgx.Batch{}

@@ -8,8 +8,10 @@ import (
 	"github.com/ebbline/ebb/internal/saga"
 )
 
-// Conditions on a row of ebb.steps. A step that awaits a claim is in one of two queues, each with its own index. A
-// condition on the state alone matches neither index.
+// Conditions on a row of ebb.steps. A step that awaits a claim is in one of two queues, each with
+// its own index. A condition on the state alone matches neither index. The delay queue is separate
+// because a million steps may fall due at midnight, and must not crowd out new orders or their
+// retries.
 const (
 	// QueuedSQL selects the steps of both queues.
 	QueuedSQL = "state IN ('READY', 'RESOLVING')"

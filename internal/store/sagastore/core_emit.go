@@ -35,6 +35,9 @@ const maxEventBodies = (outbox.MaxPayload - 32<<10) / 4 * 3
 
 // maxEventUndo is the maximum size of an undo request in a step event. A rebuilt saga store needs the request to compensate,
 // so a larger one is published in a checkpoint.
+//
+// Without the request, a recovery would have to render the undo again, possibly with a later
+// release.
 const maxEventUndo = maxEventBodies - 2*maxEventBody
 
 // event returns the outbox row for an emission. It is keyed by aggregate ID so that consumers read

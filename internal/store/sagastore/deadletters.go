@@ -20,6 +20,9 @@ type DeadLetters struct{ *core }
 // DeadLetter is a verbatim copy of a record that cannot be accepted as an event, for example because
 // its ID is unreadable or reused. A record yields one dead letter no matter how many consumers read
 // it.
+//
+// It is not encrypted. The same bytes are readable in Kafka, their hash identifies the dead letter,
+// and an erasure must search them.
 type DeadLetter struct {
 	Reason  string // why the record is invalid; contains no record data
 	Code    DeadLetterCode
@@ -214,8 +217,9 @@ type RetriedLetter struct {
 	Events []*Event
 }
 
-// Retry ingests the events of dead letters in order and closes them, all in one transaction. As in one poll of a
-// consumer, an event therefore causes no call if a later one cancels it.
+// Retry ingests the events of dead letters in order and closes them, all in one transaction. As in
+// one poll of a consumer, an event therefore causes no call if a later one cancels it. Applying the
+// cancels first would do the same, but would overlook a pivot event between the two.
 //
 // Offsets are unchanged; a consumer that reaches a record later treats it as a duplicate. An event that reuses an ID gets a
 // new one, and an unversioned event that fits nowhere else becomes its aggregate's latest. Retry may return

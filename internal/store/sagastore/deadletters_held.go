@@ -21,6 +21,18 @@ import (
 // A recovery publishes a row that is not safe to send like any other, but with Origin.HoldReason. Such
 // an event, and every later one of its aggregate, is stored in ebb.held_events instead of being
 // applied. Because the hold is part of the record, reading the topic again after a restore repeats it.
+//
+// Keeping such rows out of Kafka would not work. The audit would report them, the service could
+// prune them, and a release would have to stop the stream.
+//
+// Held events are listed and decided as dead letters, but have their own table, because ingestion
+// looks them up by aggregate. A filter acts on them only if it asks for their code, so the usual
+// retry after a corrected file cannot release one.
+//
+// Ebb proposes no order for events without versions. An operator releases them by naming all of
+// them in order, because retrying the first one in a list would be a guess that looks like a
+// routine action. Nothing is decided while the source's recovery is unfinished, because the
+// aggregate's other rows may not have been published yet.
 
 // Resolutions of a held event, which are those of any dead letter. It is empty until an operator decides.
 const (
@@ -54,6 +66,9 @@ type HeldEvent struct {
 	Reason string
 	// MayBeOvertaken is set if the event has no version, and a release may apply it after an event that was
 	// committed later. For example, a change that is released after its cancel stays charged.
+	//
+	// That does not depend on its Reason, because a record carries only one reason, and a row can
+	// have several.
 	MayBeOvertaken bool
 	// NoDestination is set if the event has a Reason, and a release now would send it nowhere. For example, it may be
 	// older than every destination of its type.

@@ -14,9 +14,20 @@ import (
 
 // An event is unmentioned if the files in effect for its record gave it no destination, did not make it a cancel and
 // did not list it under ignore. That is how a renamed event looks, so it becomes a dead letter.
+//
+// Such a dead letter does not block its aggregate. A later cancel leaves a marker that stops the
+// event when it is retried, and a step parks if its destination has received a later event.
+//
+// The events are not delivered as soon as a file mentions them, because a new destination would get
+// history that nobody asked for. Only counting them would leave nothing to retry, and a recovery
+// could not tell which rows had been dropped.
 
 // MaxUnmentioned is the number of a source's open dead letters with the code [DeadLetterUnmentioned] at which its
 // reader pauses. Further events wait in Kafka. Each process may exceed the limit by one poll.
+//
+// The limit keeps a shared table from filling the database. It needs no other state, because the
+// group's offset marks the remaining events. If Kafka deletes those unread, that is a gap like any
+// other.
 const MaxUnmentioned = 10_000
 
 // openUnmentionedSQL is the condition of the index dead_letters_unmentioned.

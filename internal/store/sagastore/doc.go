@@ -57,6 +57,18 @@
 //   - RetryAll, ResolveHappened, ResolveManually, ResolveNotHappened, Skip and CompensateSaga
 //     (operators) resume or resolve a stuck step, or compensate a saga.
 //
+// # Cost
+//
+// A transition on a long history loads only the sagas that it needs, so its cost does not grow with
+// the aggregate. TestG08_QueueHeadsSuffice in package saga checks that those suffice.
+//
+// Most of a transaction's cost is the fixed cost of its statements, which the aggregates of a batch
+// share. Aggregates are not cached between transactions, because another process may change them,
+// and loading them is a small part of the cost.
+//
+// The largest tables order their columns to avoid padding. Steps and sagas reserve no space for HOT
+// updates, which their partial indexes rule out whenever a state changes.
+//
 // # Invariants
 //
 //   - While an aggregate is locked, the store blocks only on the database, never on HTTP, Kafka or

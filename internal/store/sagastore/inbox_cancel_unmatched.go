@@ -16,6 +16,9 @@ import (
 // An aggregate has one such dead letter at most. Ebb has seen everything that followed the first cancel, so
 // another one reveals no further loss. The dead letter holds only the aggregate's ID, which an erasure keeps too, so
 // it can outlast both retention and erasure.
+//
+// Only a destination's consumer stores the dead letter. The compensator need not store creates, so
+// it would report every cancel that it reads first.
 
 // UnmatchedCancelReason is the reason in the dead letter of an unmatched cancel.
 const UnmatchedCancelReason = "cancel has no known create event, so Ebb could not undo what that event did"

@@ -15,6 +15,13 @@ import (
 // Missed describes events that a destination did not receive, because its file was refused, held back or later
 // than its source, it was removed for a while, or it did not subscribe to them. An event that had no destination at all
 // is a dead letter instead, unless it belongs to an [UnroutedPeriod].
+//
+// Only the destination's owner knows whether it was meant to miss them, so the events stay an error
+// until a replay or an accepted loss. Holding the orders instead would let a draft of any new file
+// stop a running shop.
+//
+// A replay does not skip the events that another destination has received, because a new CRM, for
+// example, needs those of the old one.
 type Missed struct {
 	Destination string `db:"-"`
 	Source      string `db:"-"`
@@ -107,6 +114,9 @@ type interruption struct {
 // UnroutedPeriod is the time in which a source had no destination, because the files of its first ones were refused or absent.
 // Nothing stores the events of such a source. The consumers of those destinations therefore read them from the topic
 // before they start, and store them without sagas.
+//
+// The events start no sagas, because the service's own code may have done the work in the meantime.
+// `ebb apply` does not store them, because nothing would finish the job if it crashed.
 type UnroutedPeriod struct {
 	// EventTypes are the types to which any of those destinations subscribes.
 	EventTypes  []string

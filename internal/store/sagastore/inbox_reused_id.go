@@ -17,7 +17,8 @@ import (
 )
 
 // Reasons why an event with a known ID becomes a dead letter. The ID determines the idempotency
-// keys, so the event cannot be sent under it.
+// keys, so the event cannot be sent under it. An outbox can reuse IDs after a restore, so an event
+// is a duplicate only if its aggregate, type and payload match too.
 var (
 	// ErrReusedID reports an event that is either new or an updated copy of a stored one.
 	ErrReusedID = withCode(DeadLetterReusedID, "event ID is already used by an event with other content; "+

@@ -63,6 +63,9 @@ func (k *Keys) EncryptsData() bool { return !k.cfg.Keyring.IsZero() }
 //
 // A command calls it before it stores events. It may run in a shell without the services' keys, and would then store
 // them unencrypted, or with a key that the services lack.
+//
+// No setting says which key is in use, so none can go stale. Once the services have stored an event
+// with another key, or with none, the check follows them.
 func (k *Keys) CheckKey(ctx context.Context) error {
 	var id [16]byte
 	var body []byte

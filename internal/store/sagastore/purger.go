@@ -191,6 +191,9 @@ var byAge = []struct{ table, old string }{
 
 // DeleteExpired deletes the rows older than since that belong to no saga, such as closed dead letters
 // and audit entries. It calls report once per table and continues after an error.
+//
+// An open dead letter is kept, because it is unfinished work. Deleting it would clear an error only
+// because time has passed.
 func (p Purger) DeleteExpired(ctx context.Context, since time.Time, report func(table string, deleted int64, err error)) {
 	for _, t := range byAge {
 		n, err := p.deleteRows(ctx, t.table, t.old, since)

@@ -17,6 +17,9 @@ const acceptLoss = "accept loss"
 
 // AcceptLoss records that an operator gives up on what a destination, source or operation has left undone so far.
 // kind is one of those three words, and name is a name or an ID. The error is ErrNoReason if by is incomplete.
+//
+// The decision is an entry in the audit log, which is journaled and needs no table of its own.
+// Retention keeps these entries.
 func AcceptLoss(ctx context.Context, db pgsession.Execer, kind, name string, by Action) error {
 	return RecordAction(ctx, db, acceptLoss, kind+" "+name, by)
 }

@@ -56,6 +56,10 @@ func releaseNumbers(release string) []int {
 
 // CheckRelease returns a [*ReleaseError] if the database does not support [Release]. It accepts a
 // database that has not been set up for the connection's role, which other checks explain better.
+//
+// The function ebb.supported_releases lists the two minor releases that may use the database. The
+// number of migrations cannot express that, because a release may have several, and an old program
+// cannot know which belong to its successor.
 func CheckRelease(ctx context.Context, db pgsession.Database) error {
 	var supported []string
 	err := db.QueryRow(ctx, "SELECT ebb.supported_releases()").Scan(&supported)

@@ -13,6 +13,10 @@ import (
 
 // LostPeriod is a period that both the saga store and a source's topic have lost. An unknown event
 // that was written before it ended may have been sent, so its steps start in doubt.
+//
+// The period ends at the recovery. The processes' reports hold offsets, which say nothing about a
+// row whose record is gone. An operator cannot supply an earlier end, because a wrong time would
+// repeat calls.
 type LostPeriod struct {
 	Source string
 	Loss

@@ -74,6 +74,9 @@ type PayloadClassifier func(ctx context.Context, step OpenStep) (*AttemptResult,
 // The error is saga.ErrTooEarly if the result must be delivered again later, which includes an
 // unknown vendor ID. Other errors are ErrNoDestination, ErrErased, ErrOutOfScope,
 // ErrForeignPayload, those of classify and those declared above.
+//
+// A result with an unknown vendor ID is not queued, because Ebb could neither mask nor erase it,
+// and vendors retry anyway.
 func (s *Steps) Deliver(ctx context.Context, c Callback, classify PayloadClassifier) (Delivered, error) {
 	out, err := s.deliver(ctx, c, classify)
 	if err != nil {

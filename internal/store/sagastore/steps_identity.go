@@ -19,6 +19,15 @@ import (
 // set, that reader would act on the same object for both. A response that nothing reads has no sets.
 //
 // The values are not masked, so only their keyed hashes are stored.
+//
+// An identity keeps an operator from supplying another order's response, with which the undo would
+// act on that order. Comparing whole responses would not detect that, because a dashboard shows the
+// same object with other fields, and {"ok": true} is rightly the same for every call. Undo requests
+// cannot be compared either, because they may contain their own key or be encrypted.
+//
+// Files do not declare which values are IDs, so amounts, dates and statuses are left out by their
+// names and forms. A value that the destination itself has returned for two orders is evidently no
+// ID, and never causes a refusal.
 type Identity [][]string
 
 // Values returns the values of all sets, each once.

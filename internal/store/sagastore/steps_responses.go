@@ -17,6 +17,9 @@ import (
 // Only a step's state says whether its call has succeeded. The response may be gone, because an operator has recorded
 // the call without one, or because it was empty, erased, or too large to store or restore. It must not read as absent
 // then, or a second provider with `when: "!has(from.first)"` would charge the order again.
+//
+// The reader parks instead, even if it only asks has(from.first). Answering true would need a value
+// that is present but unreadable, and a wrong answer about any of its fields could move money.
 func responseOfSuccess(s *saga.Saga, stored Response) Response {
 	body := bytes.TrimSpace(stored.Body)
 	isNull := string(body) == "null" // as from a Go handler that returns nil; has() is false for a null

@@ -41,6 +41,8 @@ func AwaitsRecovery(err error) bool {
 
 // Supervise runs a task until ctx is canceled or the task fails. If the task stops because its
 // database awaits a recovery, the process stays alive and unready, and then runs it again.
+//
+// Exiting would leave the restart to an orchestrator, whose backoff can delay it by minutes.
 func (v Service) Supervise(ctx context.Context, task Task) error {
 	if task.Ops == nil {
 		ln, err := v.Listen(ctx, "ops", v.Ops)

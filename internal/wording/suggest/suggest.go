@@ -12,6 +12,13 @@
 // only in a [Choice], beside its alternatives and the question that decides between them. The command of a
 // [Fix] is harmless: it shows the evidence, repairs Ebb, or retries what the order's plan asks for.
 // [Command.WithChoice] enforces this.
+//
+// A condition in a comment beside the command would not be read. The cost of the rule is that an
+// operator who only pastes is sometimes left with evidence and a question. Ebb does not know its
+// answer either.
+//
+// A command stays a list of arguments until it is printed, because parsing a printed line would
+// need a second implementation of shell quoting.
 package suggest
 
 import (

@@ -9,6 +9,12 @@
 // That page states every exception that a check makes. A change that loosens a check changes the page
 // in the same commit.
 //
+// If an exception cannot be explained to a user, fix Ebb instead. An exception must name the call
+// or the event that it is about, because one that covers a whole order hides other faults.
+//
+// The oracle takes Ebb's word for which creates have begun a lifecycle, and checks separately that
+// at most one of them is in effect.
+//
 // Every check returns its first violation, or nil.
 //
 // This package is not a supported API, and can change in any release.

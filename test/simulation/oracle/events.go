@@ -79,6 +79,8 @@ func (o *Order) isExcused(c story.Call) bool {
 	if d.IsNotice() || d.OnRejected == "ignore" && o.mayCountAsRejected(c) {
 		return true
 	}
+	// If the response was lost, the operator has said only that the call had no effect, so Ebb
+	// tests its condition again.
 	rejectionMayBeLost := o.took(c, "not-happened")
 	return o.hasFalseCondition(c) && (!o.wasRejected(c) || rejectionMayBeLost)
 }
@@ -224,6 +226,8 @@ func (o *Order) checkDropped(e *Event) *Violation {
 	}
 	isOnlyCancel := o.isCancel(e) && len(o.cancels()) == 1
 	leavesDebt := slices.ContainsFunc(o.Project.Receivers(e.Type), func(d story.Destination) bool { return d.OnRejected == "park" })
+	// After an operator's cancel, the service's has not ended the lifecycle, so its own calls need
+	// not run.
 	mayBeOperatorsCancel := o.tookAny("cancel") || o.wasCompensatedByOperator(create)
 	switch {
 	case create.Shown.Canceled && !mayBeOperatorsCancel && (isOnlyCancel || o.hasOnlyNotices(e)):

@@ -110,6 +110,9 @@ type Finding struct{ Destination, Text string }
 const visibleAfter = 5 * time.Minute
 
 // brokenUndoVisibleFor is how long `ebb status` has to report a call whose undo cannot be built.
+//
+// The finding is about the destination, which has recovered by then. The undo still parks if it is
+// needed.
 const brokenUndoVisibleFor = 24 * time.Hour
 
 // CheckFindings checks that a reading of `ebb status` names the trouble of an order (T9). all holds every order, because

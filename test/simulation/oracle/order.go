@@ -262,7 +262,9 @@ func (o *Order) createOf(e *Event) *Event {
 	return create
 }
 
-// isLaterCreate reports whether create x follows create y. At equal versions, the saga ID decides (docs/reference/source-files.md).
+// isLaterCreate reports whether create x follows create y. At equal versions, the saga ID decides
+// (docs/reference/source-files.md). An event that follows both belongs to the later one. A pivot
+// event therefore protects only that create.
 func isLaterCreate(x, y *Event) bool {
 	if x.Version != y.Version {
 		return x.Version > y.Version

@@ -98,6 +98,8 @@ func (o *Order) checkPivotHolds(e *Event) *Violation {
 
 // checkCancelAfterPivot checks that the cancel of a create has not passed a pivot of e.
 func (o *Order) checkCancelAfterPivot(create, e *Event) *Violation {
+	// A pivot protects only against a cancel that follows it, so the cancel's own call does not
+	// count.
 	if o.isCancel(e) || create.Undoing == 0 || o.wasCompensatedByOperator(create) {
 		return nil
 	}

@@ -17,6 +17,8 @@ func (o *Order) checkRequest(r Request) *Violation {
 		return o.checkUndoOrder(r)
 	case o.isRepeat(o.Event(r.Event)):
 		return o.Violation("L/repeat-causes-call", "the %s was sent for a repeat", r.Call)
+	// Ebb cannot always tell whether a row under once is a repeat, and an operator may then send
+	// it.
 	case o.matchesEarlierRow(o.Event(r.Event)) && !o.took(r.Call, "retry"):
 		return o.Violation("L/possible-repeat-sent-unasked", "the %s was sent for what may be a repeat", r.Call)
 	}
@@ -53,6 +55,9 @@ func (o *Order) checkNotTooLate(r Request) *Violation {
 }
 
 // followsRevivedEvent reports whether e follows a pivot event or an extra create that an operator has sent or recorded.
+//
+// Such an event runs although its create was undone, because it builds on that other event, as a
+// refund does on a capture.
 func (o *Order) followsRevivedEvent(e *Event) bool {
 	return slices.ContainsFunc(o.Actions, func(a Action) bool {
 		x := o.Event(a.Event)
@@ -62,6 +67,8 @@ func (o *Order) followsRevivedEvent(e *Event) bool {
 }
 
 // followsPivotEventInEffect reports whether e follows a pivot event of its lifecycle whose pivot was in effect at a moment.
+//
+// Such an event builds on that pivot, even if the pivot event has overtaken a canceled create.
 func (o *Order) followsPivotEventInEffect(e *Event, m Moment) bool {
 	return slices.ContainsFunc(o.Events, func(x *Event) bool {
 		_, isInEffect := o.pivotInEffectAt(x, m)
@@ -80,6 +87,8 @@ func (o *Order) hasOnlyNotices(e *Event) bool {
 
 // prerequisites returns the calls that a call of e names by their destination: that of e itself, or else those of
 // earlier events.
+//
+// A source without created_by has no lifecycles, so its calls cannot read earlier events.
 func (o *Order) prerequisites(e *Event, name string) []story.Call {
 	d := o.Project.Destination(name)
 	if d.Receives(e.Type) {
@@ -101,6 +110,8 @@ func (o *Order) prerequisites(e *Event, name string) []story.Call {
 func (o *Order) checkNotTooEarly(r Request) *Violation {
 	for _, name := range o.file(r.Call).Dependencies() {
 		calls := o.prerequisites(o.Event(r.Event), name)
+		// An extra create or a late event may have made a call that was given up. The latest call
+		// to a destination counts.
 		hasSuccess := slices.ContainsFunc(o.Events, func(x *Event) bool {
 			return o.mayProvide(x, o.Event(r.Event), name) && o.succeededBefore(o.call(x, name), r.Sent)
 		})
@@ -161,6 +172,8 @@ func (o *Order) checkUndoOrder(r Request) *Violation {
 		sameEvent := later.Event == r.Event
 		completedLater := o.Confirmed[undone].Before(o.Confirmed[later.Call])
 		switch {
+		// If the API has reversed the record that the later call has read, this undo is for its
+		// replacement, which came after that call.
 		case !sameEvent && later.Parent != nil && later.Parent.Call == undone && later.Parent.State == Done:
 			return o.Violation("L/undone-before-follow-up", "the %s was sent while the %s built on it", r.Call, later.Call)
 		case !sameEvent || !completedLater:
@@ -224,11 +237,16 @@ func (o *Order) checkParent(r *Record) *Violation {
 }
 
 // mayPassUndo reports whether a create need not wait for the undos of another, because its version is not greater.
+//
+// The service has then reused a version, so the create may sort first, and an event waits only for
+// earlier ones.
 func mayPassUndo(create, undone *Event) bool {
 	return undone.Undoing != 0 && create.Undoing == 0 && create.Version <= undone.Version
 }
 
 // checkOneCreate checks that at most one create is in effect, unless the operator has brought that about.
+//
+// An operator does so by sending a second create, or by making its call manually.
 func (o *Order) checkOneCreate() *Violation {
 	if o.Project.Source.NoLifecycle {
 		return nil
@@ -250,6 +268,9 @@ func (o *Order) checkOneCreate() *Violation {
 
 // outlivesOperatorUndo reports whether a call has no undo, and its event still stood at a moment although an operator
 // had undone its create.
+//
+// The event is a pivot event that is still owed. Stopping the call would take undoing that event,
+// so a late email would write off a capture.
 func (o *Order) outlivesOperatorUndo(c story.Call, m Moment) bool {
 	e := o.Event(c.Event)
 	create := o.createOf(e)

@@ -121,6 +121,7 @@ func (o *Order) checkChangeUndone() *Violation {
 		if o.followsUndoneCreate(e) && o.firstSent(o.call(e, e.Shown.RejectedBy)) == 0 { // the rejection was its create's
 			continue
 		}
+		// The order does not need an extra create, so undoing one writes nothing off.
 		if d := o.Project.Destination(e.Shown.RejectedBy); d != nil && d.OnRejected == "park" && e.Shown.Kind != "extra_create" {
 			return o.Violation("T2/write-off-reads-change-undone", "the debt of event %d was written off", e.Number)
 		}
@@ -149,7 +150,9 @@ func (o *Order) followsUndoneCreate(e *Event) bool {
 	return e.Shown.Kind != "create" && slices.ContainsFunc(o.Events, mayBeCause)
 }
 
-// checkPartlyUndone checks that something remains, and that it is not simply the order's latest attempt.
+// checkPartlyUndone checks that something remains, and that it is not simply the order's latest
+// attempt. The status needs no skip, because it is also true of an order with a call that has
+// outlived its create.
 func (o *Order) checkPartlyUndone() *Violation {
 	if o.tookAny("skip") {
 		return nil
@@ -232,6 +235,7 @@ func (o *Order) isCareful() bool {
 			return false
 		case o.isCancel(e) && (i < len(events)-1 || hasPivot && !o.Project.Source.KeepAfterPivot):
 			return false
+		// The cancel may have been in time, so Ebb asks an operator whatever the policy.
 		case o.isCancel(e) && hasPivot && o.hasDelayedCallAfter(e):
 			return false
 		}
