@@ -9,6 +9,8 @@
 // [github.com/ebbline/ebb/consumers/consumertest] tests them. Ebb's only other supported Go API is
 // [github.com/ebbline/ebb/producer/outbox]. The rest is its implementation, and can change in any release.
 //
+// The guide is docs/guides/go-consumer.md.
+//
 // # Getting started
 //
 // Implement [Handler] and [Undoer]:
@@ -84,18 +86,51 @@
 //     errors ([errors.Join], or more than one %w) unless all of them are classified alike.
 //
 // Return [RetryAfter] for a 429. Return a 5xx or a timeout unchanged, and never as [Unavailable],
-// because the call may have taken effect.
+// because the call may have taken effect. To keep a 5xx from parking the step, set "idempotent: true"
+// or implement [Finder]. If the API needs longer to recover, raise retry.max_attempts.
+//
+// An idempotent handler may leave its transient errors unclassified. If it classifies them, a cancel
+// need not wait for a call that was never sent.
+//
+// A panic in a method stops nothing else. As in any Go program, a panic in a goroutine that the
+// method has started ends the process.
 //
 // Wrap an error in [WithCode] to name its cause. Ebb groups errors by their codes, and never by their messages.
-//
-// Ebb stores and logs the message of an error or panic, and sends it in outcomes. It first reduces
-// each URL to its scheme and host. It recognizes no other secret, so keep those out of the message.
+// The circuit breaker and compensation holds count all errors alike.
 //
 // A call that is still running 15 seconds after its timeout fails the readiness check and appears
 // in "ebb status".
 //
 // Turn off an SDK's own retries. Otherwise, its last error can hide an earlier attempt that took
 // effect.
+//
+// # Secrets in errors
+//
+// Ebb stores and logs the message of an error or panic, and sends it in outcomes. It first reduces
+// each URL to its scheme, host and port. A URL starts with a scheme and "://". It ends at the next
+// space, or at its closing quote if it is in double quotes. Where a URL is too malformed to tell its
+// host from a secret, Ebb writes "...".
+//
+// Ebb recognizes no other secret, so keep these out of the message:
+//
+//   - A key in a header, a request or a response.
+//   - A connection string that is not a URL, such as "host=db password=abc".
+//   - A URL that is percent-encoded as a whole, or printed field by field, as %+v prints a url.URL.
+//   - A URL without a scheme. Ebb does remove those that the errors of net/http quote.
+//   - A secret in a host name, or after a space in a URL that is not in double quotes.
+//
+// Ebb does not filter what your program logs itself.
+//
+// # Traces
+//
+// Call.Traceparent is the step's W3C trace context. Ebb does not put it into the context. With
+// OpenTelemetry, extract it before you start a span, as examples/courier does:
+//
+//	ctx = propagation.TraceContext{}.Extract(ctx, propagation.MapCarrier{"traceparent": call.Traceparent})
+//
+// Your program's own tracer provider exports that span. If Ebb exports traces, set
+// OTEL_EXPORTER_OTLP_ENDPOINT for the handler too, and your span is a child of Ebb's span for the
+// step. Without that variable, Traceparent is the event's own, and is empty if the event has none.
 //
 // # The output of an undo
 //
@@ -111,7 +146,7 @@
 //
 // Ebb stores and masks it like the output of Do, unless it is empty. The order's page and `ebb why` show it, the
 // search finds its values, and outcomes carry it as results.*.undo.response. Without one, Ebb shows no amount for
-// the undo.
+// the undo. Of its arguments, Ebb shows only the IDs of the original call.
 //
 // FindUndo, PollUndo and UndoByKey must return the same type. As with Find and Poll, an empty output from FindUndo
 // or PollUndo is an error. An idempotent Undo must return the same output when it is repeated.
@@ -129,7 +164,10 @@
 //	callback: {id: response.id} # optional: a webhook with this ID causes a poll
 //
 // With callback.result, a webhook's payload decides the step and becomes its output, so the handler
-// needs no Poll. An Undo can be pending too: see [PendingUndo] and [UndoPoller].
+// needs no Poll. Ebb accepts a webhook without your Go types, so a payload that does not fit them
+// parks a later undo. A flow with a real payload finds that in `go test`.
+//
+// An Undo can be pending too: see [PendingUndo] and [UndoPoller].
 //
 // # Calls in doubt
 //
@@ -227,6 +265,11 @@
 //
 // Add a field as an optional one, because older steps lack it. If an input lacks a required field, Ebb parks
 // the step instead of calling any method. If the file that supplies a field arrives before the code, steps wait.
+// The deployment of a program that calls ebb.Run refuses a new required field while a call without its key can
+// still be undone or repeated. It does not see the keys of an event that is passed whole.
+//
+// New code must still decode the input of each call in doubt, because such a call is repeated with its stored
+// input. Otherwise, it parks and stays in doubt. Deploy corrected code, and retry the step.
 //
 // Older steps keep using the optional methods of their version of the file. To retire one, set its key
 // to false, as in "poll: false". Remove the method once no such step can be pending or be undone.
@@ -234,4 +277,13 @@
 //
 // To rename a destination, set renamed_from in its file. A handler under either name serves both. A
 // file that merges several destinations needs a handler under the new name.
+//
+// # Releases
+//
+// A program that calls [Client.Run] contains Ebb's engine, in the release that its go.mod selects. Patch
+// releases do not matter. For example, once Ebb 0.5 has migrated the database:
+//
+//   - Programs with 0.4 and 0.5 run, also together, and also after Ebb is rolled back to 0.4.
+//   - One with 0.3 does not start. If it is running, it stops taking work within seconds, and exits.
+//   - One with 0.6 does not start until Ebb is upgraded.
 package consumers

@@ -37,7 +37,7 @@ the cases in NAME.test.yaml beside each NAME.yaml. Exits 2 if a file is invalid,
 tables and topics, use "ebb apply --dry-run". Flows are validated, but only "ebb test" runs them.
 
 With --event, it prints the request, the result of each sample response, and the call that would follow, such as the
-undo. See docs/reference/destination-tests.md.
+undo. See docs/reference/testing.md.
 
 With --deployment=sources or --deployment=destinations, it also exits 1 if services with this environment could not
 serve one of them, or if "ebb apply" would refuse a destination's move to another event or its change between HTTP and

@@ -22,36 +22,41 @@ func requireExit(t *testing.T, want int, args ...string) (stdout, stderr string)
 	return stdout, stderr
 }
 
-var shellWord = regexp.MustCompile(`'[^']*'|[^\s\\]+`)
+const billingCases = `event: { orderId: 1, customerId: c-1, totalAmount: 99.90, currency: USD }
+from: { fraudCheck: { riskScore: 10 } }
+cases:
+  - name: charged, then refunded
+    calls:
+      - request: { url: /api/billing, body: { orderId: 1, customerId: c-1, amount: 99.90, currency: USD } }
+        response: { status: 200, body: { status: success, transaction: { id: tx-1 } } }
+        result: succeeded
+      - call: undo
+        request: { url: /api/billing/tx-1/refund }
+  - name: declined
+    calls:
+      - { response: { status: 422, body: { code: card_declined } }, result: rejected }
+`
 
-// TestCheck_ReferenceExamples runs the commands and the test file of the reference page.
-func TestCheck_ReferenceExamples(t *testing.T) {
+func TestCheck_PrintsCallsAndRunsCases(t *testing.T) {
 	testkit.Slow(t)
-	page, err := os.ReadFile("../../docs/reference/destination-tests.md")
-	require.NoError(t, err)
 	t.Chdir(t.TempDir())
 	shipped, err := fs.Sub(project.Files, "consumers")
 	require.NoError(t, err)
 	require.NoError(t, os.CopyFS("consumers", shipped))
-	tests := regexp.MustCompile("(?s)```yaml\n(event:.*?)```").FindSubmatch(page)[1]
-	require.NoError(t, os.WriteFile("consumers/billing.test.yaml", tests, 0o600))
-	var out string
-	for _, block := range regexp.MustCompile("(?s)```sh\nebb ([^>`]*)").FindAllSubmatch(page, -1) {
-		args := shellWord.FindAllString(string(block[1]), -1)
-		for i := range args {
-			args[i] = strings.Trim(args[i], "'")
-		}
-		stdout, _ := requireExit(t, exitOK, args...)
-		out += stdout
-	}
+	require.NoError(t, os.WriteFile("consumers/billing.test.yaml", []byte(billingCases), 0o600))
+	calls, _ := requireExit(t, exitOK, "check", "consumers/billing.yaml",
+		"--event", `{"orderId": 1, "customerId": "c-1", "totalAmount": 99.90, "currency": "USD"}`,
+		"--from", `fraudCheck={"riskScore": 10}`,
+		"--response", `200 {"status": "success", "transaction": {"id": "tx-1"}}`)
+	results, _ := requireExit(t, exitOK, "check")
 	for _, want := range []string{
 		"request\n    POST ${env:BILLING_URL}/api/billing\n", `"amount": 99.90`, "response 200: succeeded\n    matched result[0] at line",
 		"undo\n    POST ${env:BILLING_URL}/api/billing/tx-1/refund\n", "shipping.yaml has no test file", "2 passed, 0 failed",
 	} {
-		require.Contains(t, out, want)
+		require.Contains(t, calls+results, want)
 	}
 
-	broken := strings.Replace(string(tests), "tx-1/refund", "tx-2/refund", 1)
+	broken := strings.Replace(billingCases, "tx-1/refund", "tx-2/refund", 1)
 	require.NoError(t, os.WriteFile("consumers/billing.test.yaml", []byte(broken), 0o600))
 	stdout, _ := requireExit(t, exitFailed, "check")
 	require.Contains(t, stdout, "consumers/billing.test.yaml:9: FAIL charged, then refunded: undo (- expected, + actual)\n"+

@@ -27,7 +27,7 @@ installation is touched.
 Runs "ebb check" first. Exits 2 if a file is invalid, and 1 if a case or a flow fails. The list that --what-if prints is for
 review, and does not affect the exit status.
 
-Needs PostgreSQL, which it finds or downloads as "ebb up" does. See docs/reference/flows.md.
+Needs PostgreSQL, which it finds or downloads as "ebb up" does. See docs/reference/testing.md.
 
 Examples:
 
@@ -44,7 +44,7 @@ func (c *testCmd) Run(e *env) error {
 		return err
 	}
 	if len(checked.Flows) == 0 {
-		return cmderr.Usage(fmt.Errorf("found no flows; write one in %s/, as docs/reference/flows.md shows", apply.FlowDir))
+		return cmderr.Usage(fmt.Errorf("found no flows; write one in %s/, as docs/reference/testing.md shows", apply.FlowDir))
 	}
 	results, err := c.runFlows(e, flow.Config{DSN: c.ScratchPostgres, Project: checked.Project, Flows: checked.Flows, WhatIf: c.WhatIf})
 	if e.ctx.Err() != nil {

@@ -19,7 +19,38 @@
 //		}
 //	}
 //
-// The guide is docs/guides/test-go-consumer.md, and docs/reference/flows.md describes flow files.
+// `ebb init --handler` writes such a test, with a flow and a fake. Keep `ebb test` in your CI too, because it
+// runs the flows that call no handler.
+//
+// The guide is docs/guides/go-consumer.md, and docs/reference/testing.md describes flow files.
+//
+// # Flows
+//
+// A flow does not decide the result of a real handler. It states what the handler must return. To get a rejection
+// or a pending result, use an input that causes one, as you would with a provider's test cards.
+//
+// A call's response is optional. State every value that another file reads. A string that starts with "any-"
+// matches any ID, and stands for the same one in the flow's later events, requests and webhooks.
+//
+// A flow's wait moves only Ebb's clock. Ebb polls the handler afterward, and a poll that the flow does not list
+// must return ErrPending.
+//
+// A flow checks which methods Ebb calls, but not what they do in the external system. To inspect your fake after
+// one flow, set Flows.Path to that flow's file.
+//
+// The handler receives new idempotency keys in every run. Flows and the list of [WhatIf] call them test-key and
+// test-undo-key. That list is therefore the same every time, unless your fake generates random IDs.
+//
+// In a variation, a call that turns out to be pending is polled once, and no webhook arrives for it. A call that
+// keeps failing is attempted ten times.
+//
+// # Contracts
+//
+// [CheckContract] proves most against the real system, such as a database or a provider's sandbox. Set
+// Contract.Effects for every call that changes something, even one without an undo, such as an email. It reveals a
+// duplicate even if both calls return the same output.
+//
+// CheckContract does not call Abort. Test that with a flow in which a pending call times out or is canceled.
 //
 // # PostgreSQL
 //

@@ -1,5 +1,5 @@
 // Package courier is a handler that calls an HTTP API without an SDK. It shows which error to return for
-// each response, and how to join the order's trace. docs/guides/go-consumer.md explains both.
+// each response, and how to join the order's trace. The documentation of package consumers explains both.
 package courier
 
 import (

@@ -1,5 +1,5 @@
 // Command travel is a travel agency. It serves its own HTTP API, and the four Go handlers that book
-// a trip. docs/guides/whole-order.md explains it.
+// a trip. docs/guides/go-consumer.md explains it.
 //
 // It reads these environment variables:
 //

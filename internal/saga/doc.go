@@ -137,6 +137,11 @@
 //     parks its step wherever a pivot would make a rejection park.
 //   - A second create waits while the first is running, and runs if the first fails. If the first
 //     completes, or is only partly undone, the second parks.
+//   - A new create that overtakes the cancel of the first parks, and begins a lifecycle once an
+//     operator sends it. A later event that overtakes the new create and parks runs once that
+//     create arrives.
+//   - If an operator sends or records a parked call of an undone order, and that call has an undo,
+//     the order is partly undone, because the call is in effect without its create.
 //   - A repeat wins over every other case. It makes no calls, and is never a create, a pivot or a
 //     cancel.
 //   - Giving up undoes no call, and the calls that run after the skipped one park. But if it ends

@@ -32,18 +32,12 @@ func TestDocs_Tutorial(t *testing.T) {
 	t.Parallel()
 	requirePrograms(t, "psql", "python3", "curl")
 	sh := newReader(t)
-	sh.Follow("../../docs/tutorial.md")
-	// The tutorial also searches the console.
-	sh.Run(`curl -fsSL "http://$EBB_HTTP/find?id=A-2" | grep country_not_served`)
-}
-
-func TestDocs_AddSource(t *testing.T) {
-	t.Parallel()
-	requirePrograms(t, "psql")
-	sh := newReader(t)
 	server := startEmptyServer(t)
-	sh.Replace = []string{"postgres://app@localhost/bookings", "'" + server.DSN() + "'"}
-	sh.Follow("../../docs/guides/add-a-source.md")
+	sh.Replace = append(sh.Replace,
+		"postgres://app@localhost/bookings", "'"+server.DSN()+"'",
+		// The reader searches the console before the first project stops.
+		"sh buy.sh A-3", `curl -fsSL "http://$EBB_HTTP/find?id=A-2" | grep country_not_served`+"\nsh buy.sh A-3")
+	sh.Follow("../../docs/tutorial.md")
 	sh.Await(`psql "$BOOKINGS_DSN" -Atc 'SELECT count(*) FROM pg_replication_slots'`, "0")
 }
 
@@ -56,34 +50,29 @@ func TestDocs_Cutover(t *testing.T) {
 	sh.Follow("../../docs/guides/cutover.md")
 }
 
-func TestDocs_AddDestination(t *testing.T) {
-	t.Parallel()
-	newReader(t).Follow("../../docs/guides/add-a-destination.md")
-}
-
-func TestDocs_Flows(t *testing.T) {
+func TestDocs_Testing(t *testing.T) {
 	t.Parallel()
 	checkout, err := filepath.Abs("../../examples/checkout")
 	require.NoError(t, err)
 	sh := newReader(t)
 	sh.Run("cp -r '" + checkout + "'/{sources,consumers,flows} .")
-	sh.Follow("../../docs/reference/flows.md")
+	sh.Follow("../../docs/reference/testing.md")
 }
 
-func TestDocs_GoConsumer(t *testing.T) {
+func TestHandler_WritesToADatabase(t *testing.T) {
 	t.Parallel()
 	requirePrograms(t, "psql")
 	clone, err := filepath.Abs("../..")
 	require.NoError(t, err)
 	sh := newReader(t)
 	sh.Replace = []string{"--clone ./ebb", "--clone '" + clone + "'"}
-	sh.Follow("../../docs/guides/go-consumer.md")
+	sh.Follow("testdata/database-handler.md")
 	sh.Run("cd handlers")
 	sh.Run("go mod tidy -diff")
 	sh.Run("go vet ./...")
 }
 
-func TestDocs_WholeOrder(t *testing.T) {
+func TestDocs_GoConsumer(t *testing.T) {
 	t.Parallel()
 	requirePrograms(t, "curl")
 	clone, err := filepath.Abs("../..")
@@ -100,19 +89,29 @@ func TestDocs_WholeOrder(t *testing.T) {
 		require.NoError(t, os.WriteFile(path, []byte(strings.NewReplacer(sh.Replace...).Replace(string(text))), 0o600))
 	}
 
-	sh.Replace = append(sh.Replace, "=../ebb", "='"+clone+"'")
-	sh.Follow("../../docs/guides/whole-order.md")
-	sh.Run("ebb test") // the page runs only one flow without its handlers
+	// The reader's own project has a database with the same tables.
+	server := startEmptyServer(t)
+	tables, err := os.ReadFile("../../examples/travel/sources/dev.sql")
+	require.NoError(t, err)
+	server.exec(string(tables))
+
+	sh.Replace = append(sh.Replace,
+		"=../ebb", "='"+clone+"'",
+		"postgres://app@localhost/trips", "'"+server.DSN()+"'",
+		"--handler flight", "--handler flight --clone '"+clone+"'")
+	sh.Follow("../../docs/guides/go-consumer.md")
+	sh.Run("ebb test")
+	sh.Run("cd ../travel && ebb test") // the page runs the flows only with their handlers
 }
 
-func TestDocs_TestGoConsumer(t *testing.T) {
+func TestHandler_IsTestedByConsumertest(t *testing.T) {
 	t.Parallel()
 	clone, err := filepath.Abs("../..")
 	require.NoError(t, err)
 	sh := newReader(t)
 	sh.Replace = []string{"--clone ./ebb", "--clone '" + clone + "'"}
-	// The page changes only a destination file between two runs, so it also shows that `go test` does not reuse its result.
-	sh.Follow("../../docs/guides/test-go-consumer.md")
+	// The steps change only a destination file between two runs, so they also show that `go test` does not reuse its result.
+	sh.Follow("testdata/handler-tests.md")
 	sh.Run("ebb test")
 }
 

@@ -294,7 +294,7 @@ func testCallTypes() map[string]schema {
 
 func testSchema(t *testing.T) schema {
 	g := &generator{
-		t: t, meanings: meanings(t, "destination-tests.md"), contexts: []schema{{}},
+		t: t, meanings: meanings(t, "testing.md"), contexts: []schema{{}},
 		parse:    func(r *yamlfile.Reader, data []byte) { testReader{r}.testFile(data) },
 		required: map[string][]string{"": {"cases"}, "cases[0]": {"name", "calls"}},
 		types:    testCallTypes(),
@@ -306,7 +306,7 @@ func testSchema(t *testing.T) schema {
 
 func flowSchema(t *testing.T) schema {
 	g := &generator{
-		t: t, meanings: meanings(t, "destination-tests.md"), contexts: []schema{{}},
+		t: t, meanings: meanings(t, "testing.md"), contexts: []schema{{}},
 		parse:        func(r *yamlfile.Reader, data []byte) { testReader{r}.flowFile(data) },
 		required:     map[string][]string{"": {"steps", "status"}, "steps[0].calls[0]": {"destination"}, "steps[0].callback": {"destination"}},
 		alternatives: map[string]schema{"calls[0]": typed("string"), "callback": typed("string")},
@@ -318,7 +318,6 @@ func flowSchema(t *testing.T) schema {
 	for _, key := range testCallKeys {
 		g.meanings["callback."+key] = g.meanings["calls[]."+key]
 	}
-	maps.Copy(g.meanings, meanings(t, "flows.md"))
 	return g.schema("")
 }
 

@@ -190,7 +190,7 @@ func (h *hotel) startDatabase(t *testing.T) string {
 	require.NoError(t, err)
 	h.db, err = pgx.Connect(t.Context(), "postgres://app:s3cret@127.0.0.1:"+port.Port()+"/bookings")
 	require.NoError(t, err)
-	create := documentedBlocks(t, "docs/guides/add-a-source.md", "Prepare the database")[1]
+	create := documentedBlocks(t, "docs/tutorial.md", "Prepare the database")[1]
 	_, create, _ = strings.Cut(create, `-c "`)
 	h.execSQL(t, strings.TrimSuffix(create, "\"\n"))
 	return port.Port()
