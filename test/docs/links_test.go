@@ -108,7 +108,7 @@ func TestIndex_ListsEveryPage(t *testing.T) {
 	const index = "docs/README.md"
 	listed := append(relativeLinks(t, index), index)
 	for _, name := range repositoryFiles(t) {
-		if strings.HasPrefix(name, "docs/") && path.Ext(name) == ".md" && path.Dir(name) != "docs/decisions" {
+		if strings.HasPrefix(name, "docs/") && path.Ext(name) == ".md" {
 			assert.True(t, slices.Contains(listed, name), "%s does not link to %s", index, name)
 		}
 	}
