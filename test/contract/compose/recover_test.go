@@ -9,12 +9,9 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-const recoveryPage = "docs/guides/recovery.md"
-
-// The positions of the shell blocks in the guide's section "Back up".
 const (
-	logicalBackup = iota
-	physicalBackup
+	recoveryPage = "docs/guides/recovery.md"
+	backupPage   = recoveryPage
 )
 
 // TestRecover runs the commands of the recovery guide, each exactly once, after each kind of loss.
@@ -54,23 +51,11 @@ func (s *shop) confirmedOrder(t *testing.T) string {
 	return id
 }
 
-// follow runs the first commands in a section of the recovery guide.
-func (s *shop) follow(t *testing.T, heading string) {
-	t.Helper()
-	s.runWithSample(t, documented(t, recoveryPage, heading))
-}
-
-// backUp takes a logicalBackup or a physicalBackup.
-func (s *shop) backUp(t *testing.T, kind int) {
-	t.Helper()
-	s.runWithSample(t, documentedBlocks(t, recoveryPage, "Back up")[kind])
-}
-
-// runWithSample runs commands of the recovery guide, with its additions for the sample.
-func (s *shop) runWithSample(t *testing.T, commands string) {
+// follow runs the commands in a section of a guide, with its additions for the sample.
+func (s *shop) follow(t *testing.T, page, heading string) {
 	t.Helper()
 	var script strings.Builder
-	for line := range strings.Lines(commands) {
+	for line := range strings.Lines(documented(t, page, heading)) {
 		script.WriteString(strings.Replace(line, "compose stop apply", "compose stop producer inventory apply", 1))
 		if strings.Contains(line, "ebb.dump") {
 			script.WriteString(strings.ReplaceAll(line, "ebb", "orders"))
@@ -126,17 +111,17 @@ func (s *shop) lostSlots(t *testing.T) string {
 		s.sql(t, db, "SELECT pg_drop_replication_slot('"+slot+"')")
 		s.sql(t, db, "SELECT pg_create_logical_replication_slot('"+slot+"', 'pgoutput')")
 	}
-	s.follow(t, "Recover")
+	s.follow(t, recoveryPage, "Recover")
 	return id
 }
 
 // physicalRestore replaces the database while all of its clients keep running.
 func (s *shop) physicalRestore(t *testing.T) string {
 	earlier := s.confirmedOrder(t)
-	s.backUp(t, physicalBackup)
+	s.follow(t, backupPage, "Create a physical backup")
 	s.cancel(t, earlier)
 	id := s.confirmedOrder(t)
-	s.follow(t, "Restore a physical backup")
+	s.follow(t, recoveryPage, "Restore a physical backup")
 	s.run(t, "docker compose up --detach --wait postgres")
 	require.Empty(t, s.sql(t, ordersDB, "SELECT id FROM orders.orders WHERE id = "+id))
 	eventually(t, func() (bool, string) {
@@ -149,14 +134,14 @@ func (s *shop) physicalRestore(t *testing.T) string {
 
 // logicalRestore loses the database volume. The empty replacement must not take over Kafka.
 func (s *shop) logicalRestore(t *testing.T) string {
-	s.backUp(t, logicalBackup)
+	s.follow(t, backupPage, "Create a logical backup")
 	id := s.confirmedOrder(t)
 	s.removeVolume(t, "postgres")
 	require.Contains(t, s.recoverFails(t), "The database is empty")
 	// `docker compose up` would create the tables, after which only Kafka shows the difference.
 	s.run(t, "docker compose run --rm --no-deps -T --env EBB_REGISTRY_URL= migrate")
 	require.Contains(t, s.recoverFails(t), "restore this installation's backup")
-	s.follow(t, "Restore a logical backup")
+	s.follow(t, recoveryPage, "Restore a logical backup")
 	s.recoverWithout(t, id)
 	return id
 }
@@ -167,7 +152,7 @@ func (s *shop) lostKafka(t *testing.T) string {
 	s.removeVolume(t, "kafka")
 	id := s.order(t)
 	s.run(t, "docker compose up --detach --wait kafka")
-	s.follow(t, "Recover")
+	s.follow(t, recoveryPage, "Recover")
 	require.Len(t, s.containers(t, "consumers"), 2)
 	return id
 }
@@ -175,11 +160,11 @@ func (s *shop) lostKafka(t *testing.T) string {
 // lostBothVolumes loses an order permanently, with the stack down.
 func (s *shop) lostBothVolumes(t *testing.T) string {
 	id := s.confirmedOrder(t)
-	s.backUp(t, logicalBackup)
+	s.follow(t, backupPage, "Create a logical backup")
 	s.want[s.confirmedOrder(t)] = lost
 	s.run(t, "docker compose down --timeout 0; docker volume rm "+s.project+"_postgres "+s.project+"_kafka")
-	s.follow(t, "Restore a logical backup")
+	s.follow(t, recoveryPage, "Restore a logical backup")
 	require.Contains(t, s.recoverFails(t), documented(t, recoveryPage, "Accept data loss"))
-	s.follow(t, "Accept data loss")
+	s.follow(t, recoveryPage, "Accept data loss")
 	return id
 }
