@@ -22,7 +22,7 @@ func readDoc(t *testing.T, page string) string {
 // recover` either finds nothing or is rejected because Ebb is running; the fault table in
 // test/faults runs it after each kind of loss.
 func (p *pipeline) testOperatorGuides(t *testing.T) {
-	for _, page := range []string{"troubleshoot", "replay", "retention", "recovery"} {
+	for _, page := range []string{"troubleshoot", "replay", "security", "recovery"} {
 		ran := 0
 		for _, line := range testkit.ShellLines(readDoc(t, "guides/"+page)) {
 			command, ok := strings.CutPrefix(line, "ebb ")
@@ -50,7 +50,7 @@ var inlineCommand = regexp.MustCompile("`ebb ([^`]+)`")
 func TestOperatorGuides_MentionValidCommands(t *testing.T) {
 	testkit.Slow(t)
 	t.Parallel()
-	for _, page := range strings.Fields(`reference/monitoring guides/troubleshoot guides/replay guides/retention
+	for _, page := range strings.Fields(`reference/monitoring guides/troubleshoot guides/replay guides/security
 		guides/recovery guides/apply guides/deploy guides/kubernetes guides/managed-services guides/one-process`) {
 		for _, m := range inlineCommand.FindAllStringSubmatch(readDoc(t, page), -1) {
 			// An unknown command or flag causes an error before --help is handled.

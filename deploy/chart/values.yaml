@@ -9,6 +9,9 @@ imagePullSecrets: []
 # The environment variables of every pod; see docs/reference/configuration.md. EBB_BROKERS is required, and so is
 # EBB_REGISTRY_URL unless EBB_EVENT_FORMAT is json. Set EBB_CONNECT_URL to stream your sources with Debezium instead of the relay.
 # Each value is a string, or has the form { valueFrom: { configMapKeyRef: { name: kafka, key: brokers } } }.
+#
+# To use fewer database connections, set EBB_POOL_SIZE here or in a handler's `env`. The number that Helm prints does not
+# count a size that is set in a Secret or in Go code, nor the server's other clients, such as your own program's pool.
 env: {}
 
 # The number of partitions of each new topic. Existing topics keep theirs.
@@ -54,6 +57,9 @@ files:
 # and no migrations are applied.
 maintenance: false
 
+# Set replicas only here. After `kubectl scale`, an upgrade stops halfway with a conflict on .spec.replicas, and must be
+# repeated with --force-conflicts. With the default pool, each replica of a consumer or compensator needs 22 database
+# connections during an upgrade, and each replica of a Go handler needs 24. Autoscaled consumers count with maxReplicas.
 consumers:
   replicas: 2
   # Sets the number of replicas by CPU usage, in place of `replicas`. Requires the Metrics Server. All replicas share a
@@ -96,8 +102,16 @@ console:
 #     ports: { http: 9000 } # the TCP ports of the program's own API, for the Service RELEASE-handler-NAME
 #     replicas: 2
 #     resources: { limits: { memory: 1Gi } }
+#
+# A pod receives requests as soon as it has called client.Run, so listen before that. It keeps receiving them during an
+# outage of Kafka or of Ebb's database, and its orders wait in the outbox. `maintenance` stops the whole program, so if
+# your API must stay up during a restore, deploy it apart from the handlers.
 handlers: {}
 # The destinations whose Go handlers you deploy without this chart. A release fails if nothing serves a Go destination.
+#
+# A release is refused while a destination that is still in use lacks its secret or its handler. If the secret is gone for
+# good, give it a placeholder value. If the handler is, list the destination here, so that the release fails only at its
+# end. Then prune, and skip the waiting calls, as in "Abandon the destination" in docs/guides/kubernetes.md.
 externalHandlers: []
 
 # The resources of each container. An entry with the name of a component overrides parts of the default. The components
@@ -111,6 +125,7 @@ resources:
 # How long each Job may take, including its retries and the pull of its image. Kubernetes then stops the Job, and the
 # release fails. Keep this below Helm's --timeout. To give a long migration more time, raise both that flag and
 # components.migrate.jobDeadlineSeconds. The minimum is 180, because verify waits up to two minutes for the handlers.
+# A Job that has reached its deadline has no pod left, but `kubectl get events` shows whether that pod could start.
 jobDeadlineSeconds: 840
 
 # These resources require Prometheus Operator.

@@ -3,6 +3,10 @@
 # copies the file from Ebb's release, so put changes in docker-compose.override.yml instead.
 #
 # Deploy with deploy/compose/deploy, which checks the project's files before it stops any container.
+#
+# With rootless Docker, the containers' ID on the host is the start of your range in /etc/subuid, plus 65531. For example,
+# if your range starts at 100000, their ID is 165531. After each `ebb init`, admit that ID to secrets/ with setfacl, both
+# in the access list and in the default list.
 
 # Docker keeps a container's entire log by default.
 x-logging: &logging

@@ -101,6 +101,11 @@ const settingsSQL = `SELECT statement_timestamp(), (pg_current_wal_insert_lsn() 
 // serverSQL takes the timeline from the control file, because Aurora is reported to deny
 // pg_walfile_name. It returns timeline 0 on a standby.
 //
+// Aurora is also reported to deny the functions that describe a standby's WAL, and to allow
+// pg_control_checkpoint and the pg_current_wal functions once logical replication is enabled. It is not
+// confirmed that it allows pg_control_system and pg_control_recovery, or that a failover, a restore or
+// a clone changes its timeline.
+//
 // The last checkpoint keeps the old timeline for minutes after a promotion, but the promotion itself
 // writes the new one to the minimum recovery point. The next checkpoint takes it over and clears that
 // point, so the point must be read first. PostgreSQL evaluates the arguments of greatest in order.

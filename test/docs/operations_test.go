@@ -75,7 +75,7 @@ func TestAccessGuide_PrintsTokenAndItsHash(t *testing.T) {
 	if _, err := exec.LookPath("openssl"); err != nil {
 		t.Skip("openssl is not installed")
 	}
-	out, err := exec.CommandContext(t.Context(), "sh", "-ec", sectionScript(t, "docs/guides/access-control.md", "Create a token")).Output()
+	out, err := exec.CommandContext(t.Context(), "sh", "-ec", sectionScript(t, "docs/guides/security.md", "Create a token")).Output()
 	require.NoError(t, err)
 	values := regexp.MustCompile(`[0-9a-f]{64}`).FindAllString(string(out), -1)
 	require.Len(t, values, 2)
@@ -87,7 +87,7 @@ func TestAccessGuide_CreatesSessionKey(t *testing.T) {
 	if _, err := exec.LookPath("openssl"); err != nil {
 		t.Skip("openssl is not installed")
 	}
-	script := sectionScript(t, "docs/guides/access-control.md", "Use OpenID Connect")
+	script := sectionScript(t, "docs/guides/security.md", "Use OpenID Connect")
 	cmd := exec.CommandContext(t.Context(), "sh", "-ec", script+"cat session-key")
 	cmd.Dir = t.TempDir()
 	key, err := cmd.Output()

@@ -136,7 +136,7 @@ proxy: { header: X-User, from: [192.0.2.1/32] }`))
 
 func TestNewGate_RejectsExampleToken(t *testing.T) {
 	t.Parallel()
-	text, err := os.ReadFile("../../../docs/guides/access-control.md")
+	text, err := os.ReadFile("../../../docs/guides/security.md")
 	require.NoError(t, err)
 	require.NotRegexp(t, "[0-9a-fA-F]{64}", string(text))
 	for _, sum := range []string{"HASH_OF_YOUR_TOKEN", hash("")} {

@@ -18,7 +18,7 @@ const (
 // entraUsersFile returns the guide's users file for Microsoft Entra, in the form that startWith takes.
 func entraUsersFile(t *testing.T) string {
 	t.Helper()
-	guide, err := os.ReadFile("../../../docs/guides/access-control.md")
+	guide, err := os.ReadFile("../../../docs/guides/security.md")
 	require.NoError(t, err)
 	_, section, found := strings.Cut(string(guide), "### Microsoft Entra\n")
 	require.True(t, found)

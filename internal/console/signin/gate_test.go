@@ -205,11 +205,11 @@ func TestNewGate_RejectsInvalidUsersFile(t *testing.T) {
 	require.ErrorIs(t, err, os.ErrNotExist)
 }
 
-// TestNewGate_AcceptsDocumentedExamples checks that the examples in the access control guide are
+// TestNewGate_AcceptsDocumentedExamples checks that the examples in the security guide are
 // valid once the secret path and token hash are filled in.
 func TestNewGate_AcceptsDocumentedExamples(t *testing.T) {
 	t.Parallel()
-	text, err := os.ReadFile("../../../docs/guides/access-control.md")
+	text, err := os.ReadFile("../../../docs/guides/security.md")
 	require.NoError(t, err)
 	examples := regexp.MustCompile("(?s)```yaml\n(.*?)```").FindAllStringSubmatch(string(text), -1)
 	require.Len(t, examples, 3)

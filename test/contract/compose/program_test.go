@@ -19,9 +19,8 @@ import (
 )
 
 const (
-	programPage  = "docs/guides/one-process.md"
-	platformPage = "docs/guides/platforms.md"
-	tokenPage    = "docs/guides/access-control.md"
+	programPage = "docs/guides/one-process.md"
+	tokenPage   = "docs/guides/security.md"
 
 	// programDir is the name of the project's directory. Compose could not derive a project's name from it.
 	programDir = "магазин"
@@ -69,7 +68,8 @@ func TestOneProcess_Guide(t *testing.T) {
 	p.placeFirstOrder(t)
 	p.requireSignIn(t)
 	p.requireNoLeaks(t)
-	t.Run("systemd", p.testSystemd)
+	jobFunction := p.take(t, "Run under systemd")[0]
+	t.Run("systemd", func(t *testing.T) { p.testSystemd(t, jobFunction) })
 	p.testLostToken(t)
 	p.testNamesake(t)
 
@@ -322,12 +322,12 @@ func (p *program) testNewHost(t *testing.T) {
 
 // testSystemd checks the unit and the function for one-off jobs without starting them, which would take a
 // machine that systemd has booted.
-func (p *program) testSystemd(t *testing.T) {
+func (p *program) testSystemd(t *testing.T, function string) {
+	t.Helper()
 	if _, err := exec.LookPath("systemd-analyze"); err != nil {
 		t.Skip("systemd is not installed")
 	}
-	function := documented(t, platformPage, "Run under systemd")
-	unit := documentedFile(t, platformPage, "/etc/systemd/system/ebb.service")
+	unit := documentedFile(t, programPage, "/etc/systemd/system/ebb.service")
 	binary := strings.TrimSpace(p.run(t, "command -v ebb"))
 	p.writeFile(t, "ebb.service", strings.ReplaceAll(unit, "/usr/local/bin/program", binary))
 	require.NotContains(t, p.run(t, "systemd-analyze verify ./ebb.service"), "ebb.service") // a misspelled key is only a warning
