@@ -98,7 +98,7 @@ func definedTests(t *testing.T) map[string]bool {
 // Authors of destination files need to know the event fields.
 func TestEvents_FieldsAreDocumented(t *testing.T) {
 	t.Parallel()
-	text := read(t, "docs/reference/order-api.md")
+	text := read(t, "producer/sample/README.md")
 	for _, m := range schemas.OrderEvents().Messages() {
 		var record struct{ Fields []struct{ Name string } }
 		require.NoError(t, json.Unmarshal([]byte(m.Schema), &record))
@@ -106,6 +106,6 @@ func TestEvents_FieldsAreDocumented(t *testing.T) {
 		for _, f := range record.Fields {
 			fields = append(fields, f.Name)
 		}
-		requireContains(t, "docs/reference/order-api.md", text, "| `"+m.EventType+"` | `"+strings.Join(fields, "`, `")+"` |\n")
+		requireContains(t, "producer/sample/README.md", text, "| `"+m.EventType+"` | `"+strings.Join(fields, "`, `")+"` |\n")
 	}
 }

@@ -16,7 +16,7 @@ import (
 
 func reference(t *testing.T) string {
 	t.Helper()
-	text, err := os.ReadFile("../../../docs/reference/order-api.md")
+	text, err := os.ReadFile("../README.md")
 	require.NoError(t, err)
 	return string(text)
 }

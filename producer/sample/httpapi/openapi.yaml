@@ -3,7 +3,7 @@ info:
   title: Sample order service
   version: "0.1"
   description: |
-    The order API is served by `ebb run producer` and `ebb up`. See docs/reference/order-api.md for examples.
+    The order API is served by `ebb run producer` and `ebb up`. See producer/sample/README.md for examples.
     With a users file, reading requires the viewer role, and any change the operator role.
 security: [{}, { token: [] }]
 

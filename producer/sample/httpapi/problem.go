@@ -25,7 +25,7 @@ type kind struct {
 
 func (k kind) uri() string { return "urn:ebb:problem:" + k.name }
 
-// Problem types, documented in docs/reference/order-api.md.
+// Problem types, documented in producer/sample/README.md.
 var (
 	malformedBody     = kind{"malformed", http.StatusBadRequest, "Malformed request body"}
 	invalidRequest    = kind{"invalid", http.StatusBadRequest, "Invalid request"}

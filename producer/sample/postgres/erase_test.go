@@ -10,7 +10,7 @@ import (
 
 func TestDocumentedErasure_RemovesCustomer(t *testing.T) {
 	t.Parallel()
-	page, err := os.ReadFile("../../../docs/reference/order-api.md")
+	page, err := os.ReadFile("../README.md")
 	require.NoError(t, err)
 	_, rest, _ := strings.Cut(string(page), "```sql\n")
 	statements, _, _ := strings.Cut(rest, "```")
