@@ -14,8 +14,8 @@ type Stream struct {
 	Records []*kgo.Record
 }
 
-// Compare returns one line for each mismatch not listed in [Differences]. Duplicate records are
-// allowed only if crashed is true.
+// Compare returns one line for each mismatch that the package comment does not allow. Duplicate records
+// are allowed only if crashed is true.
 func Compare(debezium, relay Stream, crashed bool) []string {
 	var problems []string
 	for _, s := range []Stream{debezium, relay} {

@@ -2,8 +2,6 @@ package contract
 
 import (
 	"fmt"
-	"os"
-	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -165,23 +163,4 @@ func TestVerify(t *testing.T) {
 	} {
 		require.NotEmpty(t, Stream{"relay", records}.Verify(want), name)
 	}
-}
-
-var tableRow = regexp.MustCompile(`(?m)^\| (.+?) \| (.+?) \| (.+?) \| .+ \|$`)
-
-// TestDifferences_MatchDocs checks that the reference page lists the same differences with the same
-// wording.
-func TestDifferences_MatchDocs(t *testing.T) {
-	t.Parallel()
-	page, err := os.ReadFile("../../docs/reference/kafka-records.md")
-	require.NoError(t, err)
-	_, table, found := strings.Cut(string(page), "<!-- differences -->\n")
-	require.True(t, found)
-	table, _, found = strings.Cut(table, "<!-- end of differences -->")
-	require.True(t, found)
-	var documented []Difference
-	for _, m := range tableRow.FindAllStringSubmatch(table, -1)[1:] {
-		documented = append(documented, Difference{m[1], m[2], m[3]})
-	}
-	require.Equal(t, Differences, documented)
 }

@@ -125,7 +125,7 @@ func compare(t *testing.T, src source) {
 	require.Empty(t, debezium.Verify(b.want))
 	require.Empty(t, relay.Verify(b.want))
 	require.Empty(t, b.named(Compare(debezium, relay, src.crash)))
-	for _, s := range []Stream{debezium, relay} { // see Timestamp in Differences
+	for _, s := range []Stream{debezium, relay} { // timestamps may differ; see the package comment
 		for _, r := range s.Records {
 			require.False(t, r.Timestamp.Before(began.Truncate(time.Millisecond)) || r.Timestamp.After(time.Now()), "%s: unexpected topic %s",
 				s.Name, r.Timestamp)

@@ -6,7 +6,6 @@ import (
 	"encoding/json"
 	"fmt"
 	"os"
-	"regexp"
 	"testing"
 	"time"
 
@@ -142,10 +141,8 @@ func TestPreview_JudgesRows(t *testing.T) {
 // The table is that of watermill-sql's DefaultPostgreSQLSchema, and the envelope that of the forwarder.
 func TestPreview_ReadsWatermillForwarderAsDocumented(t *testing.T) {
 	t.Parallel()
-	page, err := os.ReadFile("../../../docs/reference/source-files.md")
+	example, err := os.ReadFile("../../../examples/outbox-libraries/watermill-forwarder.yaml")
 	require.NoError(t, err)
-	example := regexp.MustCompile("(?s)Watermill's forwarder.*?```yaml\n(.*?)```").FindSubmatch(page)
-	require.NotNil(t, example)
 	cfg := newDatabase(t)
 	exec(t, cfg, `CREATE TABLE watermill_forwarder_topic ("offset" bigserial, uuid varchar(36) NOT NULL,
 		created_at timestamp NOT NULL DEFAULT now(), payload json, metadata json, transaction_id xid8, PRIMARY KEY (transaction_id, "offset"))`)
@@ -155,7 +152,7 @@ func TestPreview_ReadsWatermillForwarderAsDocumented(t *testing.T) {
 	})
 	require.NoError(t, err)
 	exec(t, cfg, "INSERT INTO watermill_forwarder_topic VALUES (DEFAULT, 'outer', DEFAULT, $1, '{}', pg_current_xact_id())", envelope)
-	spec := parse(t, string(example[1])+"created_by: PurchasePlaced\namount: $.total\ncurrency: {const: EUR}")
+	spec := parse(t, string(example)+"created_by: PurchasePlaced\namount: $.total\ncurrency: {const: EUR}")
 	report := mapping.Preview(t.Context(), cfg, spec)
 	require.Empty(t, report.Warnings)
 	require.Equal(t, []string{"m-1 9007199254740993 PurchasePlaced create"}, describe(report))
