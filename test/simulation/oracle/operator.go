@@ -89,7 +89,7 @@ func (o *Order) CheckPreview() *Violation {
 // its condition is false, and it counts only if its event had not finished.
 //
 // A cancel waits for such a pivot. If the action lets Ebb reach the pivot, Ebb skips it, and the cancel undoes the order.
-// The action's preview cannot list those undos, because a preview does not test conditions. See the exceptions to T5.
+// The action's preview cannot list those undos, because a preview does not test conditions. See docs/limits.md.
 func (o *Order) hadUnwantedPivot(a Action) bool {
 	return slices.ContainsFunc(o.Events, func(e *Event) bool {
 		wasOpen := !e.Finished.Before(a.Taken)

@@ -40,7 +40,7 @@ func (o *Order) checkNotTooLate(r Request) *Violation {
 		return nil
 	}
 
-	// An event whose pivot has succeeded still sends its notices, such as a receipt. See the exceptions to T4.
+	// An event whose pivot has succeeded still sends its notices, such as a receipt. See docs/limits.md.
 	_, isPastPivot := o.pivotInEffectAt(e, r.Sent)
 	if isPastPivot && o.file(r.Call).IsNotice() {
 		return nil
