@@ -6,8 +6,8 @@
 //
 // Numbers such as T1 and G7 refer to the guarantees in docs/guarantees.md.
 //
-// That page states every exception that a check makes. A change that loosens a check changes the page
-// in the same commit.
+// docs/limits.md states every exception that a check makes. A change that loosens a check changes
+// that page in the same commit.
 //
 // If an exception cannot be explained to a user, fix Ebb instead. An exception must name the call
 // or the event that it is about, because one that covers a whole order hides other faults.

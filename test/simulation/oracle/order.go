@@ -263,7 +263,7 @@ func (o *Order) createOf(e *Event) *Event {
 }
 
 // isLaterCreate reports whether create x follows create y. At equal versions, the saga ID decides
-// (docs/reference/source-files.md). An event that follows both belongs to the later one. A pivot
+// (docs/limits.md). An event that follows both belongs to the later one. A pivot
 // event therefore protects only that create.
 func isLaterCreate(x, y *Event) bool {
 	if x.Version != y.Version {
