@@ -57,6 +57,29 @@
 // restored database, or changed in the lost period. A rejection or an operator may have started the
 // same undos without leaving a record.
 //
+// # Operator actions
+//
+// An action is lost if its journal entry had not reached Kafka. The undos of a cancel or a redo are
+// announced before they are sent, so a recovery knows of them even then. It cancels such an aggregate
+// again, with its undos in doubt, and reports a redo as a [Loss]. Nothing shows a lost replay, or the
+// lost retry of a dead letter, although its calls may have been made.
+//
+// # Addresses of sources
+//
+// Each source has one stored address: the one at which the monitor last saw its stream healthy. The
+// relay may use another, so after a restart or a failover it waits until the monitor has checked the
+// server. `ebb apply` and `ebb recover` can store their own address too, until the monitor's next
+// check. See [cdc.Assessment.MayBeCopy], and package dbidentity for the addresses of Ebb's database.
+//
+// # What a recovery cannot detect
+//
+//   - Lost commits that never reached Kafka, because nothing shows that they existed.
+//   - A disk snapshot that rolls back PostgreSQL and Kafka together, because the two still agree.
+//   - A promoted copy at production's address that lacks less than a minute of results. It looks like
+//     a failover, and takes over as soon as production stops.
+//   - A disk snapshot at production's address that lacks nothing. If production's server has restarted
+//     too, a recovery takes the snapshot's results for its own.
+//
 // # Invariants
 //
 //   - Lost events are found by ID, by scanning from the stored offsets to the end offsets. Neither

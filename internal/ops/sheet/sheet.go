@@ -37,7 +37,7 @@ const (
 	responseColumn    = "response"
 )
 
-// whyBlankColumn is added by the query in docs/guides/answer-sheets.md. It is for people, so Read accepts it without using it.
+// whyBlankColumn is added by examples/answer-sheet/answers.sql. It is for people, so Read accepts it without using it.
 const whyBlankColumn = "why_blank"
 
 var columns = []string{

@@ -29,6 +29,10 @@
 // the audit has found uses the window since the start of the source, because the audit can find a
 // row an hour late.
 //
+// All rows are compared if the table may have lost events, if it or its database was restored or
+// replaced, or if its server restarted during the gap. So they are for --since, and if no gap is
+// recorded. A service that updates old rows, such as to archive them, can widen the window too.
+//
 // # Backfills
 //
 // The rows that predate a source are sent only on request, which is stored as a gap. A [Backfill] is therefore a repair like
