@@ -28,6 +28,19 @@ func newReader(t *testing.T) *doctest.Shell {
 	return sh
 }
 
+// copyExample copies an example to dir, below the shell's directory. Its files withPorts get the same ports as the page.
+func copyExample(t *testing.T, sh *doctest.Shell, name, dir string, withPorts ...string) {
+	t.Helper()
+	example := filepath.Join(sh.Dir, dir)
+	require.NoError(t, os.CopyFS(example, os.DirFS(filepath.Join("../../examples", name))))
+	for _, file := range withPorts {
+		path := filepath.Join(example, file)
+		text, err := os.ReadFile(path)
+		require.NoError(t, err)
+		require.NoError(t, os.WriteFile(path, []byte(strings.NewReplacer(sh.Replace...).Replace(string(text))), 0o600))
+	}
+}
+
 func TestDocs_Tutorial(t *testing.T) {
 	t.Parallel()
 	requirePrograms(t, "psql", "python3", "curl")
@@ -47,7 +60,9 @@ func TestDocs_Cutover(t *testing.T) {
 	sh := newReader(t)
 	server := startEmptyServer(t)
 	sh.Replace = append(sh.Replace, "postgres://app@localhost/shop", "'"+server.DSN()+"'")
-	sh.Follow("../../docs/guides/cutover.md")
+	copyExample(t, sh, "cutover", "examples/cutover", "api.py", "consumers/authorize.yaml", "consumers/capture.yaml")
+	sh.Follow("../../examples/cutover/README.md")
+	sh.Run("ebb test") // the flows also hold for the corrected file
 }
 
 func TestDocs_Testing(t *testing.T) {
@@ -78,16 +93,7 @@ func TestDocs_GoConsumer(t *testing.T) {
 	clone, err := filepath.Abs("../..")
 	require.NoError(t, err)
 	sh := newReader(t)
-
-	// The example's files have the same ports as the page.
-	example := filepath.Join(sh.Dir, "ebb", "examples", "travel")
-	require.NoError(t, os.CopyFS(example, os.DirFS("../../examples/travel")))
-	for _, name := range []string{"main.go", "sources/trip.yaml"} {
-		path := filepath.Join(example, name)
-		text, err := os.ReadFile(path)
-		require.NoError(t, err)
-		require.NoError(t, os.WriteFile(path, []byte(strings.NewReplacer(sh.Replace...).Replace(string(text))), 0o600))
-	}
+	copyExample(t, sh, "travel", "ebb/examples/travel", "main.go", "sources/trip.yaml")
 
 	// The reader's own project has a database with the same tables.
 	server := startEmptyServer(t)
