@@ -67,7 +67,7 @@ func TestCheck_PrintsCallsAndRunsCases(t *testing.T) {
 
 func TestDestinationAdd_ReferenceExample(t *testing.T) {
 	testkit.Slow(t)
-	page, err := os.ReadFile("../../docs/reference/ready-made-destinations.md")
+	page, err := os.ReadFile("../../docs/reference/destination-files.md")
 	require.NoError(t, err)
 	var written string
 	for _, example := range strings.Split(string(page), "```sh\n")[1:] { // each is for a project of its own

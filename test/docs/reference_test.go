@@ -39,6 +39,9 @@ func splitKeys(document string) map[string]string {
 // completeExcerpt adds the top-level keys of base that an excerpt lacks.
 func completeExcerpt(excerpt, base string) []byte {
 	own := splitKeys(excerpt)
+	if own["handler"] != "" {
+		return []byte(excerpt) // the keys of an HTTP destination do not apply
+	}
 	others := splitKeys(base)
 	if own["routes"] != "" {
 		delete(others, "undo") // each route has its own
@@ -55,7 +58,7 @@ func completeExcerpt(excerpt, base string) []byte {
 func TestReference_ExcerptsAreValid(t *testing.T) {
 	t.Parallel()
 	destination := yamlBlock.FindStringSubmatch(read(t, "docs/reference/destination-files.md"))[1]
-	for _, page := range glob(t, "docs/reference/destinations/*.md", "docs/reference/callbacks.md", "docs/reference/outcomes.md") {
+	for _, page := range glob(t, "docs/reference/destination-files.md", "docs/reference/destinations/*.md", "docs/reference/outcomes.md") {
 		for _, block := range yamlBlock.FindAllStringSubmatch(read(t, page), -1) {
 			excerpt := block[1]
 			if strings.HasPrefix(excerpt, "# sources/") || strings.HasPrefix(excerpt, "outcomes:") {
@@ -68,6 +71,20 @@ func TestReference_ExcerptsAreValid(t *testing.T) {
 				assert.Empty(t, s.Warnings, excerpt)
 			}
 		}
+	}
+}
+
+func TestReference_AuthenticationExamplesAreValid(t *testing.T) {
+	t.Parallel()
+	page := read(t, "docs/reference/destination-files.md")
+	destination := yamlBlock.FindStringSubmatch(page)[1]
+	_, section, _ := strings.Cut(page, "\n### Choose a method\n")
+	section, _, _ = strings.Cut(section, "\n#")
+	rows := regexp.MustCompile("(?m)\\| `(.+)` \\|$").FindAllStringSubmatch(section, -1)
+	require.NotEmpty(t, rows)
+	for _, row := range rows {
+		_, err := config.Parse("payments.yaml", completeExcerpt("auth: { "+row[1]+" }\n", destination))
+		assert.NoError(t, err, row[1])
 	}
 }
 

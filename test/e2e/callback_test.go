@@ -33,19 +33,19 @@ type webhookVendor struct {
 	ledger map[string]int    // charges minus refunds, by order
 }
 
-// The sections of docs/reference/callbacks.md.
+// The headings of docs/reference/destinations/pending.md.
 const (
-	pollingSection   = "Polling when a webhook arrives"
-	payloadSection   = "Reading the result from the payload"
-	conflictsSection = "Conflicts"
+	pollingSection   = "### Polling when a webhook arrives"
+	payloadSection   = "### Reading the result from the payload"
+	conflictsSection = "## Conflicts"
 )
 
-// callbackDocs returns the first code block of a language in a section of the reference.
+// callbackDocs returns the first code block of a language after a heading of the reference.
 func callbackDocs(t *testing.T, section, language string) string {
 	t.Helper()
-	page, err := os.ReadFile("../../docs/reference/callbacks.md")
+	page, err := os.ReadFile("../../docs/reference/destinations/pending.md")
 	require.NoError(t, err)
-	_, text, found := strings.Cut(string(page), "\n## "+section+"\n")
+	_, text, found := strings.Cut(string(page), "\n"+section+"\n")
 	require.True(t, found, section)
 	block := regexp.MustCompile("(?s)```" + language + "\n(.*?)```").FindStringSubmatch(text)
 	require.NotNil(t, block, section)

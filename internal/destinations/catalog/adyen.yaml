@@ -2,10 +2,20 @@
 #
 # Checked against Adyen's OpenAPI file. It has not been run against the live service.
 # ADYEN_URL is your Checkout endpoint, such as https://checkout-test.adyen.com/v71.
+# This file assumes automatic capture.
 #
 # Adyen reports pending payments, failed captures and all reversals only by webhook. Your webhook
-# handler verifies each NotificationRequestItem and delivers it to Ebb. Its merchantReference is the
-# idempotency key.
+# handler verifies each NotificationRequestItem and delivers it to this destination:
+#
+#   eventCode                                            direction   id
+#   AUTHORISATION, OFFER_CLOSED                          do          pspReference
+#   CAPTURE, CAPTURE_FAILED                              do          originalReference
+#   CANCEL_OR_REFUND, REFUND_FAILED, REFUNDED_REVERSED   undo        pspReference
+#
+# If Ebb has no ID for a payment yet, deliver the item with its merchantReference as the key.
+#
+# A CAPTURE_FAILED opens a conflict. Adyen retries a capture that failed for technical reasons, so check the
+# payment before you accept that conflict.
 destination: adyen
 on: OrderCreated
 labels: { do: charge, undo: reversal, effect: charged }
@@ -26,6 +36,7 @@ request:
       currency: "{{ event.currency }}"
     paymentMethod: { type: scheme, storedPaymentMethodId: "{{ fit(text(event.metadata.adyenPaymentMethod), 1, 64) }}" }
     # This must be the reference under which the card was stored. Adyen requires three characters, so customer 42 is shopper-42.
+    # If you store cards under other references, put each in adyenShopperReference, which is sent unchanged.
     shopperReference: >-
       {{ fit(text(event.metadata.?adyenShopperReference.orValue(
            (size(text(event.customerId)) in [1, 2] ? "shopper-" : "") + text(event.customerId))), 3, 256) }}

@@ -2,6 +2,16 @@
 #
 # Checked against PayPal's OpenAPI files. It has not been run against the live service.
 # PAYPAL_URL is https://api-m.paypal.com, or https://api-m.sandbox.paypal.com.
+# PayPal does not support KWD.
+#
+# An order that requires the payer's action stays pending until your application captures it. PayPal deletes
+# an order that is not captured within some hours, and Ebb then takes the payment for rejected.
+#
+# Ebb does not track refunds that are made elsewhere. A refunded capture counts as a successful payment, and
+# its undo refunds what remains. To stop an order, cancel it instead of refunding it at PayPal.
+#
+# A refund can fail after it has succeeded. Your webhook handler verifies each PAYMENT.REFUND.FAILED event.
+# It delivers the event to this destination with the direction undo, by the refund's ID.
 destination: paypal
 on: OrderCreated
 labels: { do: charge, undo: refund, effect: charged }
@@ -14,7 +24,7 @@ auth:
 # PayPal cannot search for an order, so a call that is still in doubt after this window parks.
 idempotent: { window: 6h }
 headers: { PayPal-Request-Id: "{{ key }}" } # PayPal ignores Idempotency-Key
-# An eCheck takes days to clear.
+# An eCheck takes days to clear. A payment that still has no result after these ten days parks.
 pending_timeout: 240h
 # PayPal cannot abort a pending payment. A cancel undoes the other steps now, and refunds the payment if it succeeds later.
 abort: undo_later

@@ -3,6 +3,8 @@
 # Checked against moto, with signature checks. It has not been run against the live service.
 # SQS_URL is the regional endpoint, such as https://sqs.us-east-1.amazonaws.com.
 # Credentials come from the AWS default chain, and need sqs:SendMessage.
+#
+# For a standard queue, remove MessageDeduplicationId. Keep idempotent only if your own consumers deduplicate.
 destination: sqs
 on: OrderCreated
 base_url: "${env:SQS_URL}"

@@ -6,6 +6,15 @@
 # Stripe may complete an authorization after it has answered with a 500, even if Ebb has undone the order by then.
 # Your webhook handler verifies each payment_intent.amount_capturable_updated and payment_intent.canceled
 # event. It delivers the event to this destination with the direction do, by metadata.ebb_key.
+# If the step is still in doubt, the event finishes it. If Ebb has concluded that the call had no effect, the
+# event opens a conflict. Accept that, and Ebb releases the payment of an undone order.
+#
+# A payment that requires 3-D Secure stays pending, and the event lets its order continue as soon as the
+# customer has authenticated. The outcome masks the payment's client_secret, so fetch that from Stripe.
+# After a rejection, do not confirm the same PaymentIntent with another card, because Ebb has stopped tracking it.
+#
+# If you cancel a payment yourself, always give a cancellation_reason. This file takes a cancel without one
+# for Ebb's own, and ignores its event.
 destination: stripe-authorize
 on: OrderCreated
 labels: { do: authorization, undo: release, effect: authorized }
@@ -91,7 +100,7 @@ abort:
   url: /v1/payment_intents/{{ response.id }}/cancel
   form: {}
 lookup:
-  url: /v1/payment_intents/search
+  url: /v1/payment_intents/search # unavailable to accounts in India
   query: { query: "metadata['ebb_key']:'{{ key }}'" }
   record: response.data.filter(p, p.metadata.ebb_key == key).first()
   result: *payment-states

@@ -6,12 +6,20 @@
 # Stripe may complete a charge after it has answered with a 500, even if Ebb has undone the order by then.
 # Your webhook handler verifies each payment_intent.succeeded event. It delivers the event to this
 # destination with the direction do, by metadata.ebb_key.
+# If the step is still in doubt, the event finishes it. If Ebb has concluded that the call had no effect, the
+# event opens a conflict. Accept that, and Ebb refunds the payment of an undone order.
 #
-# A refund can fail after it has succeeded, which Stripe reports only by webhook. Your webhook handler
+# A payment that requires 3-D Secure stays pending, and the event lets its order continue as soon as the
+# customer has authenticated. The outcome masks the payment's client_secret, so fetch that from Stripe.
+# After a rejection, do not confirm the same PaymentIntent with another card, because Ebb has stopped tracking it.
+#
+# A refund can fail up to 30 days after it has succeeded, which Stripe reports only by webhook. Your webhook handler
 # verifies each refund.created, refund.updated and refund.failed event. It delivers the event to this
 # destination with the direction undo, by metadata.ebb_undo_key or else by the refund's ID.
 # If several refunds made outside Ebb cover a payment, Ebb may know only one of them. It answers the
 # others' webhooks with 503, so your handler must report their failures to an operator.
+#
+# Ebb does not track disputes.
 destination: stripe
 on: OrderCreated
 labels: { do: charge, undo: refund, effect: charged }
@@ -90,7 +98,7 @@ abort:
   url: /v1/payment_intents/{{ response.id }}/cancel
   form: {}
 lookup:
-  url: /v1/payment_intents/search
+  url: /v1/payment_intents/search # unavailable to accounts in India
   query: { query: "metadata['ebb_key']:'{{ key }}'" }
   record: response.data.filter(p, p.metadata.ebb_key == key).first()
   result: *payment-states
@@ -119,6 +127,7 @@ undo:
     url: /v1/refunds
     query: { payment_intent: "{{ response.id }}", limit: 100 }
     # If the refunds cover the payment, an unfinished one or else the latest. Otherwise, a failed one.
+    # This compares them with the amount of the request, so change the two together.
     record: >-
       sum(response.data.filter(r, !(r.status in ["failed", "canceled"])).map(r, r.amount))
         >= minor(event.totalAmount, event.currency, {'ISK': 2, 'MGA': 0, 'UGX': 2})

@@ -2,6 +2,8 @@
 #
 # Checked against Twilio's OpenAPI file. It has not been run against the live service.
 # TWILIO_URL is https://api.twilio.com.
+#
+# A success means that Twilio has queued the message. It may not have been delivered.
 destination: twilio
 on: OrderCreated
 base_url: "${env:TWILIO_URL}/2010-04-01/Accounts/${env:TWILIO_ACCOUNT_SID}"

@@ -2,6 +2,8 @@
 #
 # Checked against UPS's OpenAPI file. It has not been run against the live service.
 # UPS_URL is https://onlinetools.ups.com, or https://wwwcie.ups.com for tests.
+#
+# This file ships a single package within the US. UPS limits the length of each field, and no value is ever cut.
 destination: ups
 on: OrderCreated
 base_url: "${env:UPS_URL}/api"
@@ -39,6 +41,7 @@ request:
           - Packaging: { Code: "02" } # your own box
             PackageWeight:
               UnitOfMeasurement: { Code: LBS }
+              # UPS accepts five characters, so a longer weight is rounded up to a tenth of a pound.
               Weight: >-
                 {{ size(text(event.metadata.weightLbs)) <= 5 ? text(event.metadata.weightLbs) :
                    fit(fixed(round(number(event.metadata.weightLbs), 1, 'up'), 1), 1, 5) }}

@@ -273,7 +273,6 @@ func destinationSchema(t *testing.T) schema {
 			"callback.payload_id": expressionSchema,
 		},
 	}
-	maps.Copy(g.meanings, meanings(t, "destinations/results.md"))
 	for _, outcome := range lookupResults {
 		g.types["result[0]."+outcome] = expressionSchema
 	}
