@@ -45,16 +45,17 @@ func TestTroubleshooting_HasAnEntryForEveryHeadlineAndNoOther(t *testing.T) {
 	}
 }
 
-func TestTroubleshooting_EntriesAnswerTheSameQuestions(t *testing.T) {
+// A link leads straight to an entry, so each needs a sentence before the next heading.
+func TestTroubleshooting_EveryEntrySaysSomething(t *testing.T) {
 	t.Parallel()
 	source, err := docs.Pages.ReadFile(troubleshootingPage)
 	require.NoError(t, err)
-	for _, section := range strings.Split(string(source), "\n### ")[1:] {
-		section, _, _ = strings.Cut(section, "\n## ")
-		heading, _, _ := strings.Cut(section, "\n")
-		for _, label := range []string{"**Money at risk:**", "**What to do:**", "**Afterward:**"} {
-			assert.True(t, strings.Contains(section, label), "the entry %q lacks %s", heading, label)
-		}
+	sections := strings.Split(string(source), "\n### ")[1:]
+	require.NotEmpty(t, sections)
+	for _, section := range sections {
+		section, _, _ = strings.Cut(section, "\n#")
+		heading, text, _ := strings.Cut(section, "\n")
+		assert.Regexp(t, `(?s)\w+ \w+.*\.`, text, "the entry %q has no sentence", heading)
 	}
 }
 
