@@ -200,6 +200,7 @@ func newParser(c *cli, stdout, stderr io.Writer, exit func(status int), extra ..
 		kong.Exit(exit),
 		kong.ConfigureHelp(kong.HelpOptions{Compact: true, NoExpandSubcommands: true}),
 		kong.Help(printHelp),
+		kong.ValueFormatter(describeValue),
 		kong.Groups{"Filters": "Filters:", "Connection": "Connection flags:", "Global": "Global flags:"},
 		typeMapper(parseTime),
 		typeMapper(readIDList),
@@ -239,6 +240,16 @@ func printHelp(options kong.HelpOptions, ctx *kong.Context) error {
 	}
 	_, err := fmt.Fprintln(ctx.Stdout, "\nGlobal flags: --json, --by and others; see \"ebb --help\".")
 	return err
+}
+
+// describeValue returns the help of a flag or an argument. Kong shows a flag's default only in place
+// of a placeholder, so a flag that has both gets a sentence for its default.
+func describeValue(value *kong.Value) string {
+	described := *value
+	if value.Flag != nil && value.Flag.PlaceHolder != "" && value.Default != "" {
+		described.Help += " Defaults to " + value.Default + "."
+	}
+	return kong.DefaultHelpValueFormatter(&described)
 }
 
 func groupRank(f *kong.Flag) int {
