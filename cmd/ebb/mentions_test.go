@@ -239,6 +239,22 @@ func TestMentionedCommands_Exist(t *testing.T) {
 	require.Greater(t, mentions, 100)
 }
 
+// The source may build a command's help from several strings, so this test reads the finished text.
+func TestHelp_ExamplesParse(t *testing.T) {
+	t.Parallel()
+	ebb := testParser(t)
+	examples := 0
+	for _, n := range model(t).Leaves(true) {
+		for _, m := range findMentions(n.Detail) {
+			if m.kind == example {
+				examples++
+			}
+			assert.NoError(t, m.check(ebb), "%s --help: ebb %s", n.FullPath(), strings.Join(m.words, " "))
+		}
+	}
+	require.Greater(t, examples, 50)
+}
+
 func TestMentionedCommands_StaleOnesAreReported(t *testing.T) {
 	t.Parallel()
 	ebb := testParser(t)

@@ -3,8 +3,8 @@ package main
 import (
 	"fmt"
 	"io"
-	"maps"
 	"os"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -22,8 +22,7 @@ func model(t *testing.T) *kong.Application {
 	return parser.Model
 }
 
-// TestReference_MatchesBinary checks that docs/reference/cli.md lists exactly the binary's commands
-// and flags.
+// TestReference_MatchesBinary checks that docs/reference/cli.md lists exactly the binary's commands.
 func TestReference_MatchesBinary(t *testing.T) {
 	t.Parallel()
 	const begin, end = "<!-- commands -->\n", "<!-- end of commands -->\n"
@@ -69,117 +68,51 @@ func TestCommands_HaveHelp(t *testing.T) {
 	}
 }
 
-// commandsText renders every command, with its arguments and flags, as Markdown.
-func commandsText(app *kong.Application) string {
-	var b strings.Builder
-	b.WriteString("\nEvery command accepts these flags:\n\n")
-	writeFlags(&b, app.Flags, nil)
-	shared := sharedFlags(app)
-	for _, n := range app.Leaves(true) {
-		fmt.Fprintf(&b, "### `%s`\n\n%s\n\n", n.FullPath(), n.Help)
-		if len(n.Positional) > 0 {
-			b.WriteString("| argument | meaning |\n|---|---|\n")
-			for _, a := range n.Positional {
-				fmt.Fprintf(&b, "| `%s` | %s |\n", a.Summary(), escapeCell(a.Help))
-			}
-			b.WriteString("\n")
-		}
-		writeFlags(&b, n.Flags, shared)
-		if n.Detail != "" {
-			detail, examples, _ := strings.Cut(n.Detail, "Example")
-			detail = strings.TrimSpace(detail)
-			if detail != "" {
-				fmt.Fprintf(&b, "%s\n\n", detail)
-			}
-			if examples == "" {
+// TestHelp_ShowsEveryFlagWithItsDefaultAndVariables matters because no page of the manual lists them.
+func TestHelp_ShowsEveryFlagWithItsDefaultAndVariables(t *testing.T) {
+	t.Parallel()
+	var out strings.Builder
+	parser, err := newParser(&cli{}, &out, io.Discard, func(int) {})
+	require.NoError(t, err)
+	for _, n := range append(parser.Model.Leaves(true), parser.Model.Node) {
+		out.Reset()
+		ctx, err := kong.Trace(parser, strings.Fields(n.Path()))
+		require.NoError(t, err)
+		require.NoError(t, ctx.PrintUsage(false))
+		for _, f := range n.Flags {
+			if f.Hidden {
 				continue
 			}
-			b.WriteString("```sh\n")
-			for line := range strings.Lines(examples) {
-				if command, indented := strings.CutPrefix(line, "  "); indented {
-					b.WriteString(strings.TrimRight(command, "\n") + "\n")
-				}
+			shown := helpOfFlag(out.String(), f.Name)
+			require.NotEmpty(t, shown, "%s --%s", n.FullPath(), f.Name)
+			if f.Default != "" {
+				require.Regexp(t, `(="?|Defaults to )`+regexp.QuoteMeta(f.Default), shown, n.FullPath())
 			}
-			b.WriteString("```\n\n")
+			for _, variable := range f.Envs {
+				require.Contains(t, shown, "$"+variable, n.FullPath())
+			}
 		}
 	}
-	b.WriteString("### Shared flags\n\nThese flags mean the same in every command that lists them as shared.\n\n" + flagsHeader)
-	for _, name := range slices.Sorted(maps.Keys(shared)) {
-		b.WriteString(shared[name])
-	}
-	return b.String() + "\n"
 }
 
-const flagsHeader = "| flag | default | environment | meaning |\n|---|---|---|---|\n"
+// flagLine matches the start of a flag's entry in a command's help.
+var flagLine = regexp.MustCompile(`\n(  -\w, | {2}| {6})--`)
 
-// sharedFlags returns the rows that many commands would repeat, by the name of their flag. If a name has
-// several meanings, only its most common one is shared.
-func sharedFlags(app *kong.Application) map[string]string {
-	const minCommands = 6
-	uses := map[string]int{}
-	shared := map[string]string{}
+// helpOfFlag returns a flag's entry in a command's help as one line, or "" if it has none.
+func helpOfFlag(help, name string) string {
+	for _, entry := range slices.Backward(flagLine.Split(help, -1)[1:]) {
+		if strings.HasPrefix(entry, name+"=") || strings.HasPrefix(entry, name+" ") {
+			return strings.Join(strings.Fields(entry), " ")
+		}
+	}
+	return ""
+}
+
+// commandsText renders a Markdown list with one line for each command.
+func commandsText(app *kong.Application) string {
+	var b strings.Builder
 	for _, n := range app.Leaves(true) {
-		for _, f := range n.Flags {
-			if f.Hidden || f.Required {
-				continue // a command's own table must show what it requires
-			}
-			row := flagRow(f)
-			uses[row]++
-			if uses[row] >= minCommands && uses[row] > uses[shared[f.Name]] {
-				shared[f.Name] = row
-			}
-		}
+		fmt.Fprintf(&b, "- `%s`: %s\n", n.FullPath(), n.Help)
 	}
-	return shared
+	return "\n" + b.String() + "\n"
 }
-
-// writeFlags writes a table of flags. It only names those whose rows are in shared.
-func writeFlags(b *strings.Builder, flags []*kong.Flag, shared map[string]string) {
-	var rows, sharedNames []string
-	for _, f := range flags {
-		switch {
-		case f.Hidden:
-		case shared[f.Name] == flagRow(f):
-			sharedNames = append(sharedNames, "`--"+f.Name+"`")
-		default:
-			rows = append(rows, flagRow(f))
-		}
-	}
-	if len(rows) > 0 {
-		b.WriteString(flagsHeader + strings.Join(rows, "") + "\n")
-	}
-	if len(sharedNames) > 0 {
-		fmt.Fprintf(b, "[Shared flags](#shared-flags): %s.\n\n", strings.Join(sharedNames, ", "))
-	}
-}
-
-func flagRow(f *kong.Flag) string {
-	given := ""
-	switch {
-	case f.Required && len(f.Xor) > 0:
-		given = "one of these"
-	case f.Required:
-		given = "required"
-	case f.Default != "":
-		given = "`" + f.Default + "`"
-	}
-	variable := ""
-	if len(f.Envs) > 0 {
-		variable = "`" + strings.Join(f.Envs, "`, `") + "`"
-	}
-	name := "--" + f.Name
-	if !f.IsBool() {
-		name += "=" + placeholder(f)
-	}
-	return fmt.Sprintf("| `%s` | %s | %s | %s |\n", name, given, variable, escapeCell(f.Help))
-}
-
-func placeholder(f *kong.Flag) string {
-	if f.PlaceHolder != "" {
-		return f.PlaceHolder
-	}
-	return strings.ToUpper(f.Name)
-}
-
-// escapeCell escapes text for a Markdown table.
-func escapeCell(s string) string { return strings.ReplaceAll(s, "|", `\|`) }
