@@ -80,7 +80,7 @@ func (h *hotel) testMetricsOfOneProcess(t *testing.T) {
 func (h *hotel) testRestoreOfOneProcess(t *testing.T) {
 	t.Helper()
 	h.setenv("BACKUP", t.TempDir())
-	h.run(t, documented(t, backupPage, "Create a logical backup"))
+	h.run(t, documented(t, recoveryPage, "Create a logical backup"))
 	h.book(t, "lost")
 	h.awaitOutput(t, "ebb saga list", "booking/lost", "Completed")
 

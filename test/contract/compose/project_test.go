@@ -108,7 +108,7 @@ func TestRecover_Project(t *testing.T) {
 	h.addGuests(t)
 	h.addHandler(t)
 	h.setenv("BACKUP", t.TempDir())
-	h.run(t, documented(t, backupPage, "Create a logical backup"))
+	h.run(t, documented(t, recoveryPage, "Create a logical backup"))
 	h.book(t, "lost")
 	h.awaitLedger(t, "lost", "/charge", "/reserve")
 	h.awaitOutput(t, "ebb saga list", "booking/lost", "Completed")

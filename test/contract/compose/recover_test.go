@@ -9,10 +9,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-const (
-	recoveryPage = "docs/guides/recovery.md"
-	backupPage   = recoveryPage
-)
+const recoveryPage = "docs/guides/recovery.md"
 
 // TestRecover runs the commands of the recovery guide, each exactly once, after each kind of loss.
 // The scenarios share one stack but do not depend on each other.
@@ -118,7 +115,7 @@ func (s *shop) lostSlots(t *testing.T) string {
 // physicalRestore replaces the database while all of its clients keep running.
 func (s *shop) physicalRestore(t *testing.T) string {
 	earlier := s.confirmedOrder(t)
-	s.follow(t, backupPage, "Create a physical backup")
+	s.follow(t, recoveryPage, "Create a physical backup")
 	s.cancel(t, earlier)
 	id := s.confirmedOrder(t)
 	s.follow(t, recoveryPage, "Restore a physical backup")
@@ -134,7 +131,7 @@ func (s *shop) physicalRestore(t *testing.T) string {
 
 // logicalRestore loses the database volume. The empty replacement must not take over Kafka.
 func (s *shop) logicalRestore(t *testing.T) string {
-	s.follow(t, backupPage, "Create a logical backup")
+	s.follow(t, recoveryPage, "Create a logical backup")
 	id := s.confirmedOrder(t)
 	s.removeVolume(t, "postgres")
 	require.Contains(t, s.recoverFails(t), "The database is empty")
@@ -160,7 +157,7 @@ func (s *shop) lostKafka(t *testing.T) string {
 // lostBothVolumes loses an order permanently, with the stack down.
 func (s *shop) lostBothVolumes(t *testing.T) string {
 	id := s.confirmedOrder(t)
-	s.follow(t, backupPage, "Create a logical backup")
+	s.follow(t, recoveryPage, "Create a logical backup")
 	s.want[s.confirmedOrder(t)] = lost
 	s.run(t, "docker compose down --timeout 0; docker volume rm "+s.project+"_postgres "+s.project+"_kafka")
 	s.follow(t, recoveryPage, "Restore a logical backup")
