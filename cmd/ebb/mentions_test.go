@@ -145,8 +145,8 @@ type passage struct {
 	message bool
 }
 
-// passages returns the texts of the repository that users and contributors read. The changelog and
-// the decision records are left out, because they also name commands that were removed or rejected.
+// passages returns the texts of the repository that users and contributors read. The changelog is
+// left out, because it also names commands that were removed or rejected.
 func passages(t *testing.T) []passage {
 	t.Helper()
 	var all []passage
@@ -156,7 +156,7 @@ func passages(t *testing.T) []passage {
 		}
 		name := d.Name()
 		switch {
-		case d.IsDir() && slices.Contains([]string{".git", ".ebb", "bin", "decisions", "node_modules", "testdata"}, name):
+		case d.IsDir() && slices.Contains([]string{".git", ".ebb", "bin", "node_modules", "testdata"}, name):
 			return fs.SkipDir
 		case d.IsDir() || name == "CHANGELOG.md" || strings.HasSuffix(name, "_test.go"):
 		case filepath.Ext(name) == ".go":

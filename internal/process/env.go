@@ -1,4 +1,8 @@
 // Package process defines the environment that all components of a process share.
+//
+// Flags, environment variables and the system's root certificates are read only at startup.
+// Whatever else a process caches must expire or be revalidated, so that a rotated credential file
+// needs no restart.
 package process
 
 import (

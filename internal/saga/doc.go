@@ -157,4 +157,12 @@
 //     it.
 //   - Lost history puts every open call in doubt, unless a delay proves that it cannot have been
 //     sent. After a cancel or a rejection, such a call is looked up or parked, and never resent.
+//
+// # Changing the rules
+//
+// Give each fact a field of its own, and do not encode it in a reason code or a special value. A
+// code says only why a step has stopped. Write a decision as one function. Give a predicate a name
+// only if several rules use it, or if it has a meaning outside its caller, such as a twin in SQL.
+//
+// The special cases share one package, because the difficult rules are those where two cases meet.
 package saga

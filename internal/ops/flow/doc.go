@@ -81,6 +81,12 @@
 // The text report omits a variation that an earlier flow has with the same requests and ending. JSON has them all.
 // A call that is still in effect is shown with its response's id, or else with the value that its undo reads.
 //
+// A flow need not list the polls that stay pending. It would otherwise depend on the polling
+// schedule, and a change of retry.base would break it.
+//
+// An open dead letter makes a flow end as Needs action, although the console does not show it on
+// the order's page. Completed would hide a lost event.
+//
 // # Go handlers
 //
 // By default, a stand-in returns the result and the output that the flow states. With [Handlers], the real handler is
