@@ -47,6 +47,10 @@ type flusher struct {
 
 // flush is a single flush shared by the responses waiting for it.
 type flush struct {
+	dirs []string
+	// finishedRequests is the number of requests that had finished writing when the flush began.
+	finishedRequests int64
+
 	done chan struct{}
 	err  error
 }
@@ -128,36 +132,42 @@ func (f *flusher) wait() error {
 
 // run flushes until no responses are waiting.
 func (f *flusher) run() {
-	for {
-		f.mu.Lock()
-		now := f.waiting
-		f.waiting = nil
-		f.running = now != nil
-		if !f.running {
-			f.mu.Unlock()
-			return
-		}
-		seen := f.seen
-		dirs := slices.Collect(maps.Keys(f.written))
-		f.mu.Unlock()
-		err := f.cfg.flush(dirs)
-		f.mu.Lock()
-		if err != nil && f.err == nil {
-			f.err = fmt.Errorf("failed to flush records to disk: %w", err)
-			f.cfg.Logger.Error("kafkaserver: broker stopped serving requests; fix the disk error and restart it", "error", f.err)
-		}
-		for dir, request := range f.written {
-			if request < seen {
-				delete(f.written, dir) // the latest request may still be writing
-			}
-		}
-		if f.urgent < seen {
-			f.urgent = 0
-		}
-		now.err = f.err
-		f.mu.Unlock()
-		close(now.done)
+	for next := f.begin(); next != nil; next = f.begin() {
+		err := f.cfg.flush(next.dirs)
+		f.finish(next, err)
 	}
+}
+
+// begin takes the flush that responses are waiting for, and fixes what it covers. If there is none, it
+// returns nil, and run must end.
+func (f *flusher) begin() *flush {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	next := f.waiting
+	if next == nil {
+		f.running = false
+		return nil
+	}
+	f.waiting = nil
+	next.dirs = slices.Collect(maps.Keys(f.written))
+	next.finishedRequests = f.seen - 1 // the latest request may still be writing
+	return next
+}
+
+// finish forgets the writes that a flush has covered, and releases its responses. err is its result.
+func (f *flusher) finish(ended *flush, err error) {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	if err != nil && f.err == nil {
+		f.err = fmt.Errorf("failed to flush records to disk: %w", err)
+		f.cfg.Logger.Error("kafkaserver: broker stopped serving requests; fix the disk error and restart it", "error", f.err)
+	}
+	maps.DeleteFunc(f.written, func(_ string, request int64) bool { return request <= ended.finishedRequests })
+	if f.urgent <= ended.finishedRequests {
+		f.urgent = 0
+	}
+	ended.err = f.err
+	close(ended.done)
 }
 
 // flushData flushes all files in a data directory. The last records of a killed process may still
