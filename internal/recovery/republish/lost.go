@@ -180,44 +180,86 @@ func (c *comparison) listLost(ctx context.Context, l losses) ([]LostEvent, error
 	return pgx.CollectRows(rows, pgx.RowToStructByPos[LostEvent])
 }
 
-// sequence returns the quoted name of the sequence of the ID column, or "". last is its latest value,
-// or -1 if this role cannot read it.
-func (s *sourceStream) sequence(ctx context.Context) (name string, last int64, err error) {
-	if !s.outbox.Serial() {
-		return "", -1, nil
-	}
-	err = s.conn.QueryRow(ctx, `SELECT coalesce(name, ''), CASE WHEN has_sequence_privilege(name, 'SELECT, USAGE')
-			THEN coalesce(pg_sequence_last_value(name::regclass), 0) ELSE -1 END FROM pg_get_serial_sequence($1, $2) name`,
-		s.spec.Outbox.Identifier(), s.spec.Fields.ID.Name).Scan(&name, &last)
-	if err != nil {
-		return "", 0, fmt.Errorf("read the ID sequence: %w", err)
-	}
-	return name, last, nil
+// idSequence is the sequence of a table's ID column.
+type idSequence struct {
+	// name is quoted. It is empty if the column has no sequence.
+	name string
+	// last is the latest value, or -1 if there is no sequence or this role cannot read it.
+	last int64
 }
 
-// findLost adds the events that the table has lost to the report. sequence and last are the results of
-// [sourceStream.sequence].
-func (s *sourceStream) findLost(ctx context.Context, c *comparison, sequence string, last int64) error {
-	r := &s.Report
-	restored := !s.cfg.NothingLost && (s.outbox.Gaps.Restored() || s.outbox.PublicationReplaced())
-	var rewound bool
-	query := "SELECT $1::bigint >= 0 AND EXISTS (SELECT FROM pg_temp.events e WHERE " + integerSQL("id") + " > $1 AND " + unmatchedSQL + ")"
-	err := c.db.QueryRow(ctx, query, last).Scan(&rewound)
+func (s *sourceStream) readSequence(ctx context.Context) (idSequence, error) {
+	if !s.outbox.Serial() {
+		return idSequence{last: -1}, nil
+	}
+	var sequence idSequence
+	err := s.conn.QueryRow(ctx, `SELECT coalesce(name, ''), CASE WHEN has_sequence_privilege(name, 'SELECT, USAGE')
+			THEN coalesce(pg_sequence_last_value(name::regclass), 0) ELSE -1 END FROM pg_get_serial_sequence($1, $2) name`,
+		s.spec.Outbox.Identifier(), s.spec.Fields.ID.Name).Scan(&sequence.name, &sequence.last)
+	if err != nil {
+		return idSequence{}, fmt.Errorf("read the ID sequence: %w", err)
+	}
+	return sequence, nil
+}
+
+// advanceSQL returns a statement that moves the sequence past an ID, or "" if there is no sequence.
+func (q idSequence) advanceSQL(id int64) string {
+	if q.name == "" {
+		return ""
+	}
+	literal := "'" + strings.ReplaceAll(q.name, "'", "''") + "'"
+	return fmt.Sprintf("SELECT setval(%s, greatest(nextval(%[1]s), %d));", literal, id)
+}
+
+// isRewound reports whether a sequence is behind the ID of an event that has no row. That shows a restore of the table.
+func (c *comparison) isRewound(ctx context.Context, sequence idSequence) (rewound bool, err error) {
+	if sequence.last < 0 {
+		return false, nil
+	}
+	query := "SELECT EXISTS (SELECT FROM pg_temp.events e WHERE " + integerSQL("id") + " > $1 AND " + unmatchedSQL + ")"
+	err = c.db.QueryRow(ctx, query, sequence.last).Scan(&rewound)
+	return rewound, err
+}
+
+// highestIDs returns the highest numeric event ID and aggregate ID that Ebb knows, or 0.
+func (c *comparison) highestIDs(ctx context.Context) (event, aggregate int64, err error) {
+	query := fmt.Sprintf("SELECT coalesce(max(%s), 0), coalesce(max(%s), 0) FROM pg_temp.events", integerSQL("id"), integerSQL("aggregate_id"))
+	err = c.db.QueryRow(ctx, query).Scan(&event, &aggregate)
+	return event, aggregate, err
+}
+
+// mayBeRestored reports whether the stream's state shows a restore, and the operator has not ruled out a loss.
+func (s *sourceStream) mayBeRestored() bool {
+	if s.cfg.NothingLost {
+		return false
+	}
+	return s.outbox.Gaps.Restored() || s.outbox.PublicationReplaced()
+}
+
+// findLost adds the events that the table has lost to the report.
+func (s *sourceStream) findLost(ctx context.Context, c *comparison, sequence idSequence) error {
+	rewound, err := c.isRewound(ctx, sequence)
 	if err != nil {
 		return err
 	}
-	s.lost, err = c.findLosses(ctx, restored || rewound)
+	s.lost, err = c.findLosses(ctx, rewound || s.mayBeRestored())
 	if err != nil {
 		return err
 	}
-	r.noteChangedRows(s.lost)
-	r.LostCount = s.lost.count
-	if r.LostCount == 0 {
+	s.Report.noteChangedRows(s.lost)
+	s.Report.LostCount = s.lost.count
+	if s.lost.count == 0 {
 		return nil
 	}
 	if s.cfg.NothingLost {
-		return fmt.Errorf("the table has lost %d events; run %s without --nothing-lost", r.LostCount, suggest.Recover(r.Source).Code())
+		return fmt.Errorf("the table has lost %d events; run %s without --nothing-lost", s.lost.count, suggest.Recover(s.Report.Source).Code())
 	}
+	return s.describeLost(ctx, c, sequence)
+}
+
+// describeLost lists the lost events in the report, and says how the service can avoid using their IDs again.
+func (s *sourceStream) describeLost(ctx context.Context, c *comparison, sequence idSequence) (err error) {
+	r := &s.Report
 	r.Lost, err = c.listLost(ctx, s.lost)
 	if err != nil {
 		return err
@@ -225,15 +267,11 @@ func (s *sourceStream) findLost(ctx context.Context, c *comparison, sequence str
 	if !s.lost.anchored {
 		r.note("the table has none of the rows that Ebb knows, so the list may include events that the service pruned")
 	}
-	err = c.db.QueryRow(ctx, "SELECT coalesce(max("+integerSQL("id")+"), 0), coalesce(max("+integerSQL("aggregate_id")+"), 0) "+
-		"FROM pg_temp.events").Scan(&r.HighestEventID, &r.HighestAggregateID)
+	r.HighestEventID, r.HighestAggregateID, err = c.highestIDs(ctx)
 	if err != nil {
 		return err
 	}
-	if sequence != "" {
-		literal := "'" + strings.ReplaceAll(sequence, "'", "''") + "'"
-		r.SQL = fmt.Sprintf("SELECT setval(%s, greatest(nextval(%[1]s), %d));", literal, r.HighestEventID)
-	}
+	r.SQL = sequence.advanceSQL(r.HighestEventID)
 	return nil
 }
 

@@ -112,7 +112,7 @@ func (s *sourceStream) compare(ctx context.Context) error {
 	if err := s.cfg.Pool.QueryRow(ctx, "SELECT horizon FROM ebb.retention").Scan(&horizon); err != nil {
 		return fmt.Errorf("read retention horizon: %w", err)
 	}
-	if err := s.findLosses(ctx, c, horizon); err != nil {
+	if err := s.reportLosses(ctx, c, horizon); err != nil {
 		return err
 	}
 	if err := s.findUnordered(ctx, c); err != nil {
@@ -172,20 +172,20 @@ func (s *sourceStream) findEarlierGaps() {
 	}
 }
 
-// findLosses adds what cannot be republished to the report.
-func (s *sourceStream) findLosses(ctx context.Context, c *comparison, horizon time.Time) error {
+// reportLosses adds what cannot be republished to the report.
+func (s *sourceStream) reportLosses(ctx context.Context, c *comparison, horizon time.Time) error {
 	if s.spec.Outbox.RowsDeleted() {
 		return s.findDeletedPeriods(ctx, c, horizon)
 	}
 	c.survivedUntil = s.survivedUntil(ctx)
-	sequence, last, err := s.sequence(ctx)
+	sequence, err := s.readSequence(ctx)
 	if err != nil {
 		return err
 	}
-	if err := s.findLost(ctx, c, sequence, last); err != nil {
+	if err := s.findLost(ctx, c, sequence); err != nil {
 		return err
 	}
-	return s.findPruned(ctx, c, last)
+	return s.findPruned(ctx, c, sequence.last)
 }
 
 // resend sends the planned rows, and the outcomes that a restored service may have lost.

@@ -116,31 +116,44 @@ func (s *sourceStream) reasonToCompareAll() string {
 	return ""
 }
 
-// loadSinceConfirmation loads the rows after those that the audit has confirmed. That covers the gaps that the state of the
-// slot or the publication reveals, because the audit confirms nothing once they have begun.
+// loadSinceConfirmation loads only the rows that the audit has not confirmed. It returns a [tooNarrowError] if an earlier
+// row may be affected too.
+//
+// Usually none is. The audit stops confirming rows as soon as the slot or the publication shows a gap, so the rows of
+// such a gap come after its last confirmation.
 func (s *sourceStream) loadSinceConfirmation(ctx context.Context) error {
-	gaps := s.outbox.Gaps
-	if gaps.Has(cdc.RowsMissing, cdc.TopicLost, cdc.RecordsExpired) {
+	if s.outbox.Gaps.Has(cdc.RowsMissing, cdc.TopicLost, cdc.RecordsExpired) { // these can affect a row of any age
 		return tooNarrowError("rows that the audit has passed may be missing")
 	}
-	c, err := audit.ReadConfirmation(ctx, s.cfg.Pool, s.outbox)
+	confirmed, err := audit.ReadConfirmation(ctx, s.cfg.Pool, s.outbox)
 	if err != nil {
 		return err
 	}
-	if c == nil {
+	if confirmed == nil {
 		return tooNarrowError("the audit has not confirmed the earlier rows")
 	}
-	// This window cannot show the loss of an event near its start, because that event's row may be outside it.
-	if gaps.Has(cdc.Moved) {
-		intact, err := s.keptAllCommits(ctx)
-		if err != nil {
-			return err
-		}
-		if !intact {
-			return tooNarrowError("the failover may have lost events")
-		}
+	if err := s.checkFailover(ctx); err != nil {
+		return err
 	}
-	return s.loadPartial(ctx, Window{Since: c.Since, boundary: &c.Boundary, confirmed: c})
+	return s.loadPartial(ctx, Window{Since: confirmed.Since, boundary: &confirmed.Boundary, confirmed: confirmed})
+}
+
+// checkFailover returns a [tooNarrowError] if the database has failed over, and may have lost commits.
+//
+// The audit's window could hide such a loss. If an event near its start has no row in it, that row may be lost, or may
+// merely come before the window.
+func (s *sourceStream) checkFailover(ctx context.Context) error {
+	if !s.outbox.Gaps.Has(cdc.Moved) {
+		return nil
+	}
+	intact, err := s.keptAllCommits(ctx)
+	if err != nil {
+		return err
+	}
+	if !intact {
+		return tooNarrowError("the failover may have lost events")
+	}
+	return nil
 }
 
 // loadSinceStart loads the rows that do not predate the source. reason is why the audit's confirmation was not enough.
