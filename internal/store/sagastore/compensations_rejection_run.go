@@ -92,7 +92,7 @@ const stepOfCallSQL = `SELECT first_sent_at FROM ebb.steps
 
 // readRejectionRun returns the run that ends with the failure of step t.
 func (u *unitOfWork) readRejectionRun(ctx context.Context, t *saga.Step, policy saga.HoldPolicy) (rejectionRun, error) {
-	unwritten := u.unwrittenResults(t)
+	unwritten := u.collectUnwritten(t)
 	args := pgx.NamedArgs{
 		"destination": t.Dest, "version": t.SpecVersion, "now": u.env.Now.Time(),
 		"unwritten": uuidsOf(unwritten.failed), "succeeded": timeOrNil(unwritten.succeeded), "accepted": timeOrNil(unwritten.accepted),
@@ -104,34 +104,38 @@ func (u *unitOfWork) readRejectionRun(ctx context.Context, t *saga.Step, policy 
 }
 
 // unwrittenResults holds the results at one destination that a transaction has yet to write.
+// [rejectionRunSQL] cannot find them in the tables, so it takes them as arguments.
 type unwrittenResults struct {
+	// failed lists the sagas that the destination has failed.
 	failed []saga.ID
-	// succeeded and accepted are the latest times at which a successful and a pending request were sent,
-	// or zero.
-	succeeded, accepted saga.Instant
+	// succeeded is the latest time at which a successful request was first sent, or zero.
+	succeeded saga.Instant
+	// accepted is the same for a request that is pending.
+	accepted saga.Instant
 }
 
-// unwrittenResults returns the transaction's results at the destination of a failing step, including
-// that failure.
-func (u *unitOfWork) unwrittenResults(failing *saga.Step) unwrittenResults {
-	var out unwrittenResults
-	for _, l := range u.aggs {
-		for _, s := range l.agg.Sagas {
-			t := s.Step(failing.Dest, saga.Do)
-			if t == nil || t.SpecVersion < failing.SpecVersion {
+// collectUnwritten returns the transaction's results at the destination of a failing step, including
+// that failure. It leaves out the results of the destination's earlier versions.
+func (u *unitOfWork) collectUnwritten(failing *saga.Step) unwrittenResults {
+	var results unwrittenResults
+	for _, aggregate := range u.aggs {
+		for _, s := range aggregate.agg.Sagas {
+			step := s.Step(failing.Dest, saga.Do)
+			if step == nil || step.SpecVersion < failing.SpecVersion {
 				continue
 			}
-			_, succeeded := u.settled[responseKey{s.ID, t.Dest, t.Since}]
-			was, _ := l.snapshot(s.ID)
+			stored, _ := aggregate.snapshot(s.ID)
+			justFailed := stored.head.Cause == "" && s.Cause == step.Dest
+			_, justSucceeded := u.settled[responseKey{s.ID, step.Dest, step.Since}]
 			switch {
-			case t == failing, s.Cause == t.Dest && was.head.Cause == "":
-				out.failed = append(out.failed, s.ID)
-			case succeeded:
-				out.succeeded = max(out.succeeded, t.FirstSent)
-			case t.Pending():
-				out.accepted = max(out.accepted, t.FirstSent)
+			case step == failing || justFailed:
+				results.failed = append(results.failed, s.ID)
+			case justSucceeded:
+				results.succeeded = max(results.succeeded, step.FirstSent)
+			case step.Pending():
+				results.accepted = max(results.accepted, step.FirstSent)
 			}
 		}
 	}
-	return out
+	return results
 }
