@@ -86,7 +86,7 @@ Examples:
 
 func (c *applyCmd) Run(e *env, command *kong.Context) error {
 	cfg := apply.Config{
-		Sources: c.sourceDir(), Destinations: c.destinationDir(), Sample: dev.BundledFiles(apply.DestinationDir),
+		Sources: c.sourceDir(), Destinations: c.destinationDir(), MayLackFile: dev.IsBundled,
 		Prune: c.Prune, DryRun: c.DryRun,
 	}
 	if c.Watch {
@@ -97,7 +97,7 @@ func (c *applyCmd) Run(e *env, command *kong.Context) error {
 	}
 	// As in `ebb up`, the sample's bundled destinations count as files for as long as its source is bundled too.
 	if cfg.Destinations.Optional && !cfg.Sources.Exists() {
-		cfg.Destinations.Retained = cfg.Sample
+		cfg.Destinations.Retained = dev.BundledFiles(apply.DestinationDir)
 	}
 	open := e.openInstallation
 	if c.DryRun {

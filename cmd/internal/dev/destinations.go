@@ -1,11 +1,14 @@
 package dev
 
 import (
+	"bytes"
 	"io/fs"
+	"slices"
 	"strings"
 
 	"github.com/ebbline/ebb/internal/destinations/config"
 	"github.com/ebbline/ebb/internal/embedded/simulator"
+	"github.com/ebbline/ebb/internal/ops/apply"
 	"github.com/ebbline/ebb/internal/parse/yamlfile"
 	"github.com/ebbline/ebb/internal/services"
 	"github.com/ebbline/ebb/producer/sample/project"
@@ -22,6 +25,12 @@ func BundledFiles(dir string) []yamlfile.File {
 		files = append(files, yamlfile.File{Path: path, Data: data, Err: err})
 	}
 	return files
+}
+
+// IsBundled reports whether a destination is one of the sample's, unchanged. A project that has started with the
+// built-in sample has no file for it.
+func IsBundled(s *config.Spec) bool {
+	return slices.ContainsFunc(BundledFiles(apply.DestinationDir), func(f yamlfile.File) bool { return bytes.Equal(f.Data, s.Source) })
 }
 
 // simulatorLookup is like [services.Lookup], but the URLs of the bundled destinations default to the

@@ -90,7 +90,7 @@ func (u *Up) Add(ctx context.Context, g *lifecycle.Group, ops *lifecycle.Ops, s 
 	}
 	watcher, err := apply.NewWatcher(apply.Config{
 		Config:  provision.Config{Env: s.Env, Store: s.Store, Decoder: s.Codec, Partitions: u.Partitions},
-		Sources: u.Sources, Destinations: u.Destinations, Sample: BundledFiles(apply.DestinationDir),
+		Sources: u.Sources, Destinations: u.Destinations, MayLackFile: IsBundled,
 	})
 	if err != nil {
 		return err

@@ -10,9 +10,9 @@ import (
 
 	"github.com/ebbline/ebb/debezium/connector"
 	"github.com/ebbline/ebb/internal/destinations"
+	"github.com/ebbline/ebb/internal/destinations/config"
 	"github.com/ebbline/ebb/internal/ops/mapping"
 	"github.com/ebbline/ebb/internal/ops/provision"
-	"github.com/ebbline/ebb/internal/parse/yamlfile"
 	"github.com/ebbline/ebb/internal/process/pgsession"
 	"github.com/ebbline/ebb/internal/store/sagastore"
 	"github.com/ebbline/ebb/internal/wording"
@@ -26,9 +26,9 @@ type Config struct {
 	provision.Config
 
 	Sources, Destinations Dir
-	// Sample holds the destination files of the built-in sample. They may be absent without holding
-	// back any change, unless the project has its own file for their source.
-	Sample []yamlfile.File
+	// MayLackFile, if set, selects the active destinations whose absent file holds back no change. It
+	// does not apply to the destinations of a source whose file is in the directory Sources.
+	MayLackFile func(*config.Spec) bool
 	// Prune removes the sources and destinations that have no file, and applies moves. [NewWatcher] rejects it.
 	Prune bool
 	// DryRun changes and stores nothing. It also checks the tables and topics of unchanged sources.

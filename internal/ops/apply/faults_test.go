@@ -7,10 +7,10 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/ebbline/ebb/internal/destinations/config"
 	"github.com/ebbline/ebb/internal/ops/apply"
 	"github.com/ebbline/ebb/internal/ops/health"
 	"github.com/ebbline/ebb/internal/ops/provision"
-	"github.com/ebbline/ebb/internal/parse/yamlfile"
 	"github.com/ebbline/ebb/test/testkit"
 	"github.com/ebbline/ebb/test/testkit/flowtest"
 )
@@ -177,10 +177,10 @@ func TestRun_KeepsTheDestinationsOfASourceThatCannotBeRemoved(t *testing.T) {
 	require.Subset(t, p.apply(), []string{"source trip failed", "destination seat waiting", "destination room changed"})
 }
 
-func TestRun_SampleNeedsNoFilesUnlessTheProjectHasItsSource(t *testing.T) {
+func TestRun_MayLackFileUnlessTheProjectHasItsSource(t *testing.T) {
 	t.Parallel()
 	p := newEditedProject(t)
-	p.cfg.Sample = []yamlfile.File{{Path: "mail.yaml", Data: []byte(destination("mail", "booking", "/mail"))}}
+	p.cfg.MayLackFile = func(s *config.Spec) bool { return s.Name == "mail" }
 	p.delete(p.cfg.Destinations, "mail")
 	require.Contains(t, p.apply(), "destination room waiting")
 	p.delete(p.cfg.Sources, "booking")

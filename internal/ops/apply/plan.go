@@ -113,15 +113,13 @@ func (p *pass) retainedFiles() []yamlfile.File {
 	return retained
 }
 
-// needsNoFile reports whether the project cannot be expected to have the file of an active destination. Either the pass
-// does not cover destinations, or this one has come with the built-in sample.
+// needsNoFile reports whether the project cannot be expected to have the file of an active destination.
 func (p *pass) needsNoFile(s *config.Spec) bool {
 	if !p.covers(Destination) {
 		return true
 	}
 	hasOwnSource := p.specOf(s.Aggregate) != nil && !p.files.sources.defaults
-	isBundled := slices.ContainsFunc(p.Sample, func(f yamlfile.File) bool { return bytes.Equal(f.Data, s.Source) })
-	return isBundled && !hasOwnSource
+	return !hasOwnSource && p.MayLackFile != nil && p.MayLackFile(s)
 }
 
 // refuseSourcesThatBreakDestinations makes a fault of each new or changed source file that lacks what its destinations need.
