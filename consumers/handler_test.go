@@ -47,7 +47,7 @@ const file = "{ destination: vault, on: E, handler: go, find: true, redact: { bo
 
 // fixture is an endpoint with an in-memory store and locks.
 type fixture struct {
-	*endpoint.HTTP
+	*endpoint.Endpoint
 	endpoint.Store // handlers use only the methods below
 	file           string
 	step           sagastore.Claimed
@@ -90,7 +90,7 @@ func setupWithFile(t *testing.T, h Handler[record, record], file string) *fixtur
 	env := map[string]string{"EBB_ENCRYPTION_KEY": strings.Repeat("A", 43) + "="}
 	f := &fixture{step: sagastore.Claimed{Dest: "vault", Dir: saga.Do, EventBody: []byte(`{"id":9007199254740993,"pin":"in-secret"}`)}}
 	f.file = file
-	f.HTTP, err = endpoint.New(endpoint.Config{
+	f.Endpoint, err = endpoint.New(endpoint.Config{
 		Live: spec, Store: f, Handler: &gocall.Caller{Handler: adapt(h), Locks: f},
 		Lookup: config.Lookup{Env: func(name string) (string, bool) { return env[name], true }},
 	})
@@ -399,7 +399,7 @@ func TestFind_LeaseCoversEveryCall(t *testing.T) {
 	f.step.LookingUp = true
 	f.idle = true
 	f.Attempt(t.Context(), f.step)
-	d := worker.DestinationOf(f.HTTP, 0)
+	d := worker.DestinationOf(f.Endpoint, 0)
 	require.Greater(t, d.LookupLease, time.Duration(calls)*d.Timeout)
 }
 

@@ -58,7 +58,7 @@ const (
 )
 
 // DestinationOf returns the configuration for an endpoint's latest spec, which has the given version.
-func DestinationOf(e *endpoint.HTTP, version int) Destination {
+func DestinationOf(e *endpoint.Endpoint, version int) Destination {
 	s := e.Spec()
 	d := Destination{
 		Name: s.Name, Version: version, Aggregate: s.Aggregate, Endpoint: e, Timeout: s.Timeout, LeaseMargin: leaseMargin, Limits: s.Limits,

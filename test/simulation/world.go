@@ -65,7 +65,7 @@ type world struct {
 	topic   []sagastore.Record
 	readers []*reader
 
-	endpoints  map[string]*endpoint.HTTP
+	endpoints  map[string]*endpoint.Endpoint
 	operations *bulk.Runner
 	workers
 	apis
@@ -126,7 +126,7 @@ func (s *Simulator) newEmptyWorld(ctx context.Context, st story.Story) (*world, 
 		return nil, err
 	}
 	w := &world{
-		Simulator: s, project: st.Project, events: map[saga.ID]story.Call{}, endpoints: map[string]*endpoint.HTTP{},
+		Simulator: s, project: st.Project, events: map[saga.ID]story.Call{}, endpoints: map[string]*endpoint.Endpoint{},
 		workers: newWorkers(), apis: newAPIs(),
 		run: Run{Story: st, Notes: map[int][]string{}, Reached: map[string]bool{}},
 	}

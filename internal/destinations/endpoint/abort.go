@@ -29,8 +29,8 @@ func (t target) isAborting() bool { return t.Aborting && t.abort().Mode() == sag
 
 // sendAbort asks the API to stop a pending request. The outcome is always OutcomeAbort, even if
 // nothing could be sent, because only the poll that follows tells how the request ended.
-func (h *HTTP) sendAbort(ctx context.Context, t target) sagastore.AttemptResult {
-	accepted, err := h.accepted(ctx, t)
+func (e *Endpoint) sendAbort(ctx context.Context, t target) sagastore.AttemptResult {
+	accepted, err := e.accepted(ctx, t)
 	if err != nil {
 		return sagastore.AttemptResult{Released: true}
 	}
@@ -38,7 +38,7 @@ func (h *HTTP) sendAbort(ctx context.Context, t target) sagastore.AttemptResult 
 	describe := func(_ *config.Query, scope render.Scope) classify.Verdict {
 		return classify.Verdict{Result: saga.Result{Reason: fmt.Sprintf("%s: status %d", abort.Name, scope.Response.Status())}}
 	}
-	a := h.query(ctx, t, "abort", &config.Query{Name: abort.Name, Call: *abort.Call}, t.scope(accepted), describe)
+	a := e.query(ctx, t, "abort", &config.Query{Name: abort.Name, Call: *abort.Call}, t.scope(accepted), describe)
 	if err := failpoint.HitIn("endpoint.after-abort", t.Dest); err != nil {
 		return sagastore.AttemptResult{Released: true}
 	}
@@ -47,7 +47,7 @@ func (h *HTTP) sendAbort(ctx context.Context, t target) sagastore.AttemptResult 
 		a.CodeArg = "no value for " + a.CodeArg
 	}
 	a.Result = abortResult(a.Result, a.Err == nil && a.Status/100 == 2)
-	out := h.queryResult(ctx, t, a)
+	out := e.queryResult(ctx, t, a)
 	out.VendorID = ""
 	if isUnrendered {
 		out.Exchange.Err = a.Reason

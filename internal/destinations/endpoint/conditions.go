@@ -7,8 +7,8 @@ import (
 )
 
 // TestConditions is a [sagastore.TestConditionsFunc].
-func (h *HTTP) TestConditions(v *sagastore.Version, c sagastore.Claimed, responses map[string]sagastore.Response) saga.Verdict {
-	s, err := h.parse(v)
+func (e *Endpoint) TestConditions(v *sagastore.Version, c sagastore.Claimed, responses map[string]sagastore.Response) saga.Verdict {
+	s, err := e.parse(v)
 	if err != nil {
 		return saga.VerdictUnknown
 	}

@@ -48,7 +48,7 @@ func StoreOf(s *sagastore.Store) Store {
 	}{s.Registry, s.Steps}
 }
 
-// Config configures an HTTP endpoint.
+// Config configures an [Endpoint].
 type Config struct {
 	// Live is the latest spec. Its address, credentials and limits apply to every call. Required.
 	Live *config.Spec
@@ -66,8 +66,8 @@ type Config struct {
 	Logger *slog.Logger
 }
 
-// HTTP is the endpoint of one destination file.
-type HTTP struct {
+// An Endpoint makes the calls of one destination file, with HTTP requests or through a Go handler.
+type Endpoint struct {
 	cfg     Config
 	sender  *httpcall.Sender
 	keyring keyring.Keyring
@@ -88,7 +88,7 @@ type HTTP struct {
 }
 
 // New returns an endpoint. Call Close to release its idle connections.
-func New(cfg Config) (*HTTP, error) {
+func New(cfg Config) (*Endpoint, error) {
 	if cfg.Lookup.Env == nil && cfg.Lookup.File == nil {
 		cfg.Lookup = config.OSLookup()
 	}
@@ -105,7 +105,7 @@ func New(cfg Config) (*HTTP, error) {
 		return nil, err
 	}
 	traced := tracecontext.Collector(func(name string) string { return getenv(cfg.Lookup, name) }) != ""
-	return &HTTP{cfg: cfg, sender: httpcall.NewSender(c), keyring: keyring, traced: traced, specs: map[versionKey]*config.Spec{}}, nil
+	return &Endpoint{cfg: cfg, sender: httpcall.NewSender(c), keyring: keyring, traced: traced, specs: map[versionKey]*config.Spec{}}, nil
 }
 
 // getenv returns an optional environment variable, or "" if it is unset.
@@ -118,17 +118,17 @@ func getenv(from config.Lookup, name string) string {
 }
 
 // Close closes idle connections.
-func (h *HTTP) Close() { h.sender.Close() }
+func (e *Endpoint) Close() { e.sender.Close() }
 
 // Spec returns the latest spec.
-func (h *HTTP) Spec() *config.Spec { return h.cfg.Live }
+func (e *Endpoint) Spec() *config.Spec { return e.cfg.Live }
 
 // Connection returns the connection that HTTP requests currently use.
-func (h *HTTP) Connection() saga.Connection { return h.sender.Connection() }
+func (e *Endpoint) Connection() saga.Connection { return e.sender.Connection() }
 
 // Prepare renders the request of a first attempt.
-func (h *HTTP) Prepare(ctx context.Context, c sagastore.Claimed, responses map[string]sagastore.Response) sagastore.Prepared {
-	s, err := h.version(ctx, c.SpecVersion)
+func (e *Endpoint) Prepare(ctx context.Context, c sagastore.Claimed, responses map[string]sagastore.Response) sagastore.Prepared {
+	s, err := e.version(ctx, c.SpecVersion)
 	if err != nil {
 		return sagastore.Prepared{Outcome: saga.OutcomeParked, Code: saga.ReasonMisconfigured, Reason: err.Error()}
 	}
@@ -136,15 +136,15 @@ func (h *HTTP) Prepare(ctx context.Context, c sagastore.Claimed, responses map[s
 	if r.Outcome != 0 {
 		return sagastore.Prepared{Outcome: r.Outcome, Reason: r.Reason, Code: r.Code, CodeArg: r.CodeArg}
 	}
-	redactor := h.redactor(s)
-	content, err := h.encodeRequest(r.Request, redactor, c, saga.Do)
+	redactor := e.redactor(s)
+	content, err := e.encodeRequest(r.Request, redactor, c, saga.Do)
 	if err != nil {
 		return sagastore.Prepared{Outcome: saga.OutcomeParked, Code: saga.ReasonRenderFailed, Reason: "failed to encode request: " + err.Error()}
 	}
 	out := sagastore.Prepared{Content: content, Rendered: renderedRequest(r.Request), Route: r.Request.Route}
 	if s.Rules.UndoByKey {
 		var reason string
-		_, out.Undo, reason = h.undo(ctx, s, c, r.Request, render.Response{}, redactor)
+		_, out.Undo, reason = e.undo(ctx, s, c, r.Request, render.Response{}, redactor)
 		if out.Undo == nil {
 			return sagastore.Prepared{Outcome: saga.OutcomeParked, Code: saga.ReasonRenderFailed, CodeArg: "undo", Reason: "undo.by_key: " + reason}
 		}
@@ -154,8 +154,8 @@ func (h *HTTP) Prepare(ctx context.Context, c sagastore.Claimed, responses map[s
 
 // redactor returns a Redactor for both the pinned and the latest spec, so that newly redacted
 // fields also cover older steps.
-func (h *HTTP) redactor(s *config.Spec) *httpcall.Redactor {
-	return httpcall.NewRedactor(s.Redact, h.cfg.Live.Redact)
+func (e *Endpoint) redactor(s *config.Spec) *httpcall.Redactor {
+	return httpcall.NewRedactor(s.Redact, e.cfg.Live.Redact)
 }
 
 // Input returns the data that a step's expressions read. responses holds the stored responses of
@@ -184,8 +184,8 @@ func input(c sagastore.Claimed) render.Input {
 
 // traceparent returns the trace context for a step's calls, which is the same on every attempt
 // (G4). The parent is the step's span, or the client's if tracing is disabled.
-func (h *HTTP) traceparent(c sagastore.Claimed) string {
-	if h.traced {
+func (e *Endpoint) traceparent(c sagastore.Claimed) string {
+	if e.traced {
 		return tracecontext.Of(c.TraceParent, c.Saga).With(tracecontext.SpanID(c.Key)).String()
 	}
 	if _, ok := tracecontext.Parse(c.TraceParent); !ok {
@@ -195,59 +195,59 @@ func (h *HTTP) traceparent(c sagastore.Claimed) string {
 }
 
 // Attempt makes one call.
-func (h *HTTP) Attempt(ctx context.Context, c sagastore.Claimed) sagastore.AttemptResult {
+func (e *Endpoint) Attempt(ctx context.Context, c sagastore.Claimed) sagastore.AttemptResult {
 	if !c.Resent || c.LookingUp {
-		return h.attempt(ctx, c)
+		return e.attempt(ctx, c)
 	}
-	recorded, err := h.cfg.Store.Responses(ctx, c)
+	recorded, err := e.cfg.Store.Responses(ctx, c)
 	if err != nil {
 		return sagastore.AttemptResult{Released: true}
 	}
-	out := h.attempt(ctx, c)
+	out := e.attempt(ctx, c)
 	out.Result.ResponseChanged = !bytes.Equal(out.Exchange.Body, recorded[c.Dest].Body)
 	return out
 }
 
-func (h *HTTP) attempt(ctx context.Context, c sagastore.Claimed) sagastore.AttemptResult {
+func (e *Endpoint) attempt(ctx context.Context, c sagastore.Claimed) sagastore.AttemptResult {
 	// Load the spec before the call, because it is needed to classify the response and render the
 	// undo.
-	s, err := h.version(ctx, c.SpecVersion)
+	s, err := e.version(ctx, c.SpecVersion)
 	if err != nil {
 		return specErrorResult(err)
 	}
-	request, err := h.request(c)
+	request, err := e.request(c)
 	if err != nil {
 		return requestErrorResult(err)
 	}
-	t := newTarget(s, h.cfg.Live, c, request)
-	if err := h.followRename(&t); err != nil {
+	t := newTarget(s, e.cfg.Live, c, request)
+	if err := e.followRename(&t); err != nil {
 		return sagastore.AttemptResult{Released: true} // a newer release registered the successor
 	}
 	switch {
 	case t.pinned == nil:
 		return unsendable("the destination file has no such call")
-	case s.Handler || h.cfg.Live.Handler:
-		return h.attemptHandler(ctx, t)
+	case s.Handler || e.cfg.Live.Handler:
+		return e.attemptHandler(ctx, t)
 	case t.isAborting():
-		return h.sendAbort(ctx, t)
+		return e.sendAbort(ctx, t)
 	case c.Polling():
-		return h.poll(ctx, t)
+		return e.poll(ctx, t)
 	case c.LookingUp:
-		return h.lookup(ctx, t)
+		return e.lookup(ctx, t)
 	}
-	x := h.send(ctx, config.CallKind(c.Dir, "request"), httpcall.Attempt{
-		Request: request, Key: c.Key, Traceparent: h.traceparent(c), Deadline: c.Deadline, Connection: c.Connection,
+	x := e.send(ctx, config.CallKind(c.Dir, "request"), httpcall.Attempt{
+		Request: request, Key: c.Key, Traceparent: e.traceparent(c), Deadline: c.Deadline, Connection: c.Connection,
 		Classify: func(x httpcall.Exchange) saga.Result { return t.classify(x.Response, x.HasRetryAfter).Result },
 	})
-	return h.result(ctx, t, x)
+	return e.result(ctx, t, x)
 }
 
 // send sends a request of the given kind, unless Config.Respond answers it.
-func (h *HTTP) send(ctx context.Context, kind string, a httpcall.Attempt) httpcall.Exchange {
-	if h.cfg.Respond != nil {
-		return h.sender.Simulate(ctx, a, h.cfg.Respond(kind, a))
+func (e *Endpoint) send(ctx context.Context, kind string, a httpcall.Attempt) httpcall.Exchange {
+	if e.cfg.Respond != nil {
+		return e.sender.Simulate(ctx, a, e.cfg.Respond(kind, a))
 	}
-	return h.sender.Send(ctx, a)
+	return e.sender.Send(ctx, a)
 }
 
 // specErrorResult returns the result of an attempt that was skipped because its spec failed to
@@ -274,9 +274,9 @@ func unsendable(reason string) sagastore.AttemptResult {
 }
 
 // result converts the exchange of a request into the result to store.
-func (h *HTTP) result(ctx context.Context, t target, x httpcall.Exchange) sagastore.AttemptResult {
+func (e *Endpoint) result(ctx context.Context, t target, x httpcall.Exchange) sagastore.AttemptResult {
 	if x.Outcome == saga.OutcomeSucceeded && t.Dir == saga.Do {
-		if what := h.unreadable(ctx, t.spec, t.Route, x.Response); what != "" {
+		if what := e.unreadable(ctx, t.spec, t.Route, x.Response); what != "" {
 			cause := x.Cause // the value may be beyond the size limit
 			x.Result = classify.Unreadable(t.attempt(), x.Response, what)
 			x.Cause = cause
@@ -286,7 +286,7 @@ func (h *HTTP) result(ctx context.Context, t target, x httpcall.Exchange) sagast
 		x.Outcome = saga.OutcomeParked
 		x.Result.Reason += "; the destination file has changed this undo, and a retry sends the corrected one"
 	}
-	out := h.maskedResult(ctx, t, x, h.redactor(t.spec))
+	out := e.maskedResult(ctx, t, x, e.redactor(t.spec))
 	out.Fault = x.Outcome == saga.OutcomeNotSent || x.Outcome == saga.OutcomeMisconfigured ||
 		x.Status >= 500 && x.Outcome != saga.OutcomeRejected && x.Outcome != saga.OutcomeSucceeded
 	return out
@@ -294,10 +294,10 @@ func (h *HTTP) result(ctx context.Context, t target, x httpcall.Exchange) sagast
 
 // maskedResult masks an exchange for storage. If the step has succeeded, it also renders the undo
 // from x.Response, which is still unmasked.
-func (h *HTTP) maskedResult(ctx context.Context, t target, x httpcall.Exchange, redactor *httpcall.Redactor) sagastore.AttemptResult {
+func (e *Endpoint) maskedResult(ctx context.Context, t target, x httpcall.Exchange, redactor *httpcall.Redactor) sagastore.AttemptResult {
 	redactor.Learn(t.request)
 	out := sagastore.AttemptResult{SpecHash: t.spec.Hash, Result: x.Result, Released: claimOutdated(x), VendorID: t.vendorID(x)}
-	out.Identity = h.exchangeIdentity(ctx, t, x, out.VendorID)
+	out.Identity = e.exchangeIdentity(ctx, t, x, out.VendorID)
 	out.Result.Abort = t.abort().Mode()
 	if missing := t.missingVendorID(x); missing != "" {
 		out.Result.Code = saga.ReasonMissingValue
@@ -307,7 +307,7 @@ func (h *HTTP) maskedResult(ctx context.Context, t target, x httpcall.Exchange, 
 	out.Exchange = exchange(x)
 	if x.Outcome == saga.OutcomeSucceeded && t.Dir == saga.Do {
 		var reason string
-		out.Result.UndoMode, out.Undo, reason = h.undo(ctx, t.spec, t.Claimed, t.request, x.Response, redactor)
+		out.Result.UndoMode, out.Undo, reason = e.undo(ctx, t.spec, t.Claimed, t.request, x.Response, redactor)
 		out.Exchange.Err = joinNotes(out.Exchange.Err, reason)
 	}
 	return out
@@ -332,8 +332,8 @@ func exchange(x httpcall.Exchange) sagastore.Exchange {
 // claimOutdated reports whether the request was withheld because the deadline had passed or the
 // connection had changed since the claim.
 func claimOutdated(x httpcall.Exchange) bool {
-	e, failed := errors.AsType[*httpcall.Error](x.Err)
-	return failed && !x.Sent && (e.Kind == httpcall.KindDeadline || e.Kind == httpcall.KindRotated)
+	failure, failed := errors.AsType[*httpcall.Error](x.Err)
+	return failed && !x.Sent && (failure.Kind == httpcall.KindDeadline || failure.Kind == httpcall.KindRotated)
 }
 
 // Destination converts a spec to the form that `ebb apply` registers.
@@ -343,48 +343,48 @@ func Destination(s *config.Spec) sagastore.Destination {
 	}
 }
 
-// ResolutionOf is like HTTP.Resolve, but uses only the step's pinned version and needs no live
+// ResolutionOf is like Endpoint.Resolve, but uses only the step's pinned version and needs no live
 // endpoint.
 func ResolutionOf(ctx context.Context, store Store, step sagastore.OpenStep, response *sagastore.Response) (sagastore.Resolution, error) {
 	v, err := store.VersionOf(ctx, step.Dest, step.SpecVersion)
 	if err != nil {
 		return sagastore.Resolution{}, err
 	}
-	h, err := offlineEndpoint(store, step.Dest, v)
+	e, err := offlineEndpoint(store, step.Dest, v)
 	if err != nil {
 		return sagastore.Resolution{}, err
 	}
-	defer h.Close()
-	return h.Resolve(ctx, step, response), nil
+	defer e.Close()
+	return e.Resolve(ctx, step, response), nil
 }
 
-// Resolve is like HTTP.Resolve, with the destination's latest version.
+// Resolve is like Endpoint.Resolve, with the destination's latest version.
 func (r *Reviser) Resolve(ctx context.Context, step sagastore.OpenStep, response *sagastore.Response) (sagastore.Resolution, error) {
-	h, err := r.endpoint(ctx, step.Dest)
+	e, err := r.endpoint(ctx, step.Dest)
 	if err != nil {
 		return sagastore.Resolution{}, err
 	}
-	return h.Resolve(ctx, step, response), nil
+	return e.Resolve(ctx, step, response), nil
 }
 
 // Resolve renders a step's undo request from an operator-supplied response. If response is nil,
 // rendering succeeds only if the undo does not read the response.
-func (h *HTTP) Resolve(ctx context.Context, step sagastore.OpenStep, response *sagastore.Response) sagastore.Resolution {
+func (e *Endpoint) Resolve(ctx context.Context, step sagastore.OpenStep, response *sagastore.Response) sagastore.Resolution {
 	out := sagastore.Resolution{UndoMode: saga.UndoBroken, Route: step.Route}
 	if step.Dir == saga.Undo {
 		out.UndoMode = 0
 	}
-	s, err := h.version(ctx, step.SpecVersion)
+	s, err := e.version(ctx, step.SpecVersion)
 	if err != nil {
-		out.Response = maskResponse(h.redactor(h.cfg.Live), response)
+		out.Response = maskResponse(e.redactor(e.cfg.Live), response)
 		return out
 	}
-	redactor := h.redactor(s)
+	redactor := e.redactor(s)
 	out.Response = maskResponse(redactor, response)
 	if step.Dir == saga.Undo {
 		return out
 	}
-	request, err := h.resolvedRequest(ctx, s, step)
+	request, err := e.resolvedRequest(ctx, s, step)
 	if err != nil {
 		return out
 	}
@@ -395,9 +395,9 @@ func (h *HTTP) Resolve(ctx context.Context, step sagastore.OpenStep, response *s
 	if response != nil && (!s.Handler || usableOutput(response.Body)) {
 		full = render.NewResponse(response.Status, nil, response.Body)
 	}
-	out.UndoMode, out.Undo, _ = h.undo(ctx, s, step.Claimed, request, full, redactor)
+	out.UndoMode, out.Undo, _ = e.undo(ctx, s, step.Claimed, request, full, redactor)
 	if out.UndoMode == saga.UndoBroken {
-		out.MissingValue = h.renderLatestUndo(s, step.Claimed, request, full).MissingValue
+		out.MissingValue = e.renderLatestUndo(s, step.Claimed, request, full).MissingValue
 	}
 	return out
 }
@@ -413,11 +413,11 @@ func maskResponse(redactor *httpcall.Redactor, response *sagastore.Response) *sa
 
 // resolvedRequest returns the request of a do step. A step has no stored request if it never sent one, or has lost it in a
 // restore. The request is then rendered, because it selects the undo's route, and the undo may read it.
-func (h *HTTP) resolvedRequest(ctx context.Context, s *config.Spec, step sagastore.OpenStep) (render.Request, error) {
+func (e *Endpoint) resolvedRequest(ctx context.Context, s *config.Spec, step sagastore.OpenStep) (render.Request, error) {
 	if step.Sent {
-		return h.decodeRequest(step.Claimed)
+		return e.decodeRequest(step.Claimed)
 	}
-	responses, err := h.cfg.Store.Responses(ctx, step.Claimed)
+	responses, err := e.cfg.Store.Responses(ctx, step.Claimed)
 	if err != nil {
 		return render.Request{}, err
 	}

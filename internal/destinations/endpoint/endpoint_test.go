@@ -117,7 +117,7 @@ func setup(t *testing.T) *fixture {
 	return b
 }
 
-func (b *fixture) endpoint(v versions) *endpoint.HTTP {
+func (b *fixture) endpoint(v versions) *endpoint.Endpoint {
 	b.t.Helper()
 	live, err := config.Parse("vault.yaml", []byte(cmp.Or(v.latest, vault)))
 	require.NoError(b.t, err)
@@ -144,17 +144,17 @@ func (b *fixture) respondWith(status int, body string) {
 
 var id = saga.ID{1, 2, 3}
 
-func (b *fixture) prepare(h *endpoint.HTTP) []byte {
+func (b *fixture) prepare(h *endpoint.Endpoint) []byte {
 	b.t.Helper()
 	return b.prepared(h).Content
 }
 
-func (b *fixture) prepared(h *endpoint.HTTP) sagastore.Prepared {
+func (b *fixture) prepared(h *endpoint.Endpoint) sagastore.Prepared {
 	b.t.Helper()
 	return b.prepareFor(h, "7")
 }
 
-func (b *fixture) prepareFor(h *endpoint.HTTP, aggregate string) sagastore.Prepared {
+func (b *fixture) prepareFor(h *endpoint.Endpoint, aggregate string) sagastore.Prepared {
 	b.t.Helper()
 	p := h.Prepare(b.t.Context(), sagastore.Claimed{
 		Saga: id, Dest: "vault", SpecVersion: 1, EventType: "OrderCreated", Aggregate: sagastore.Key{Type: "order", ID: aggregate},

@@ -19,29 +19,29 @@ import (
 )
 
 // attemptHandler makes one attempt through a Go handler.
-func (h *HTTP) attemptHandler(ctx context.Context, t target) sagastore.AttemptResult {
-	if !t.spec.Handler || h.cfg.Handler == nil {
+func (e *Endpoint) attemptHandler(ctx context.Context, t target) sagastore.AttemptResult {
+	if !t.spec.Handler || e.cfg.Handler == nil {
 		return unsendable("the destination was switched between HTTP and a Go handler after this step started")
 	}
-	call, err := h.handlerCall(t)
+	call, err := e.handlerCall(t)
 	if err != nil {
 		return unsendable(err.Error())
 	}
-	accepted, err := h.accepted(ctx, t)
+	accepted, err := e.accepted(ctx, t)
 	if err != nil {
 		return sagastore.AttemptResult{Released: true}
 	}
 	call.Pending = accepted.Body()
 
 	started := time.Now()
-	r := h.callHandler(ctx, t, call)
+	r := e.callHandler(ctx, t, call)
 	if r.Skipped {
 		return sagastore.AttemptResult{Released: true}
 	}
-	out := h.result(ctx, t, h.handlerExchange(t, r, started))
+	out := e.result(ctx, t, e.handlerExchange(t, r, started))
 	out.Fault = out.Fault || r.Fault
 	if r.Stack != nil {
-		h.cfg.Logger.ErrorContext(ctx, "handler panicked",
+		e.cfg.Logger.ErrorContext(ctx, "handler panicked",
 			"destination", t.Dest, "key", t.Key, "error", out.Result.Reason, "stack", string(r.Stack))
 	}
 	if t.Polling() {
@@ -55,7 +55,7 @@ func (h *HTTP) attemptHandler(ctx context.Context, t target) sagastore.AttemptRe
 }
 
 // handlerCall returns the arguments for the methods that make or ask about the call of t.
-func (h *HTTP) handlerCall(t target) (gocall.Call, error) {
+func (e *Endpoint) handlerCall(t target) (gocall.Call, error) {
 	in := input(t.Claimed)
 	call := gocall.Call{
 		Key: t.Key,
@@ -63,14 +63,14 @@ func (h *HTTP) handlerCall(t target) (gocall.Call, error) {
 			ID: in.EventID, Type: in.EventType, AggregateType: t.Aggregate.Type, AggregateID: in.AggregateID, CreatedAt: in.CreatedAt,
 		},
 		UndoReason:  t.UndoReason,
-		Traceparent: h.traceparent(t.Claimed),
+		Traceparent: e.traceparent(t.Claimed),
 		Input:       t.request.Body,
-		Timeout:     h.cfg.Live.Timeout,
+		Timeout:     e.cfg.Live.Timeout,
 		StartBy:     t.Deadline,
 		InDoubt:     t.InDoubt,
-		Sensitive:   !t.spec.Redact.IsZero() || !h.cfg.Live.Redact.IsZero(),
+		Sensitive:   !t.spec.Redact.IsZero() || !e.cfg.Live.Redact.IsZero(),
 	}
-	call.OutputMayBePayload = takesPayloads(t.spec) || takesPayloads(h.cfg.Live)
+	call.OutputMayBePayload = takesPayloads(t.spec) || takesPayloads(e.cfg.Live)
 	if t.Dir == saga.Do {
 		return call, nil
 	}
@@ -86,50 +86,50 @@ func (h *HTTP) handlerCall(t target) (gocall.Call, error) {
 // takesPayloads reports whether a callback can supply the output of a handler's Do.
 func takesPayloads(s *config.Spec) bool { return s.Call(saga.Do, 0).Callback.HasResult() }
 
-func (h *HTTP) callHandler(ctx context.Context, t target, call gocall.Call) gocall.Result {
+func (e *Endpoint) callHandler(ctx context.Context, t target, call gocall.Call) gocall.Result {
 	switch {
 	case t.isAborting():
-		return h.abortHandler(ctx, t, call)
+		return e.abortHandler(ctx, t, call)
 	case t.Polling():
-		return h.pollHandler(ctx, t, call)
+		return e.pollHandler(ctx, t, call)
 	case t.LookingUp:
-		return h.find(ctx, t, call)
+		return e.find(ctx, t, call)
 	case t.Dir == saga.Undo:
-		return h.cfg.Handler.Undo(ctx, call)
+		return e.cfg.Handler.Undo(ctx, call)
 	}
-	return h.doHandler(ctx, t, call)
+	return e.doHandler(ctx, t, call)
 }
 
 // doHandler calls Do, unless the step's version of the file does not fit the handler. A call in doubt is repeated
 // regardless, because it cannot move to a corrected version.
-func (h *HTTP) doHandler(ctx context.Context, t target, call gocall.Call) gocall.Result {
+func (e *Endpoint) doHandler(ctx context.Context, t target, call gocall.Call) gocall.Result {
 	if t.InDoubt {
-		return h.cfg.Handler.Do(ctx, call)
+		return e.cfg.Handler.Do(ctx, call)
 	}
-	err := h.checkInput(t.spec)
+	err := e.checkInput(t.spec)
 	if err != nil {
 		return gocall.Park(err.Error())
 	}
-	return h.cfg.Handler.Do(ctx, call)
+	return e.cfg.Handler.Do(ctx, call)
 }
 
 // checkInput returns an error if the input of a version does not fit the handler. It remembers the versions that fit.
-func (h *HTTP) checkInput(s *config.Spec) error {
-	_, fits := h.fittingInputs.Load(s)
+func (e *Endpoint) checkInput(s *config.Spec) error {
+	_, fits := e.fittingInputs.Load(s)
 	if fits {
 		return nil
 	}
-	err := h.cfg.Handler.Handler.CheckInput(s)
+	err := e.cfg.Handler.Handler.CheckInput(s)
 	if err != nil {
 		return err
 	}
-	h.fittingInputs.Store(s, true)
+	e.fittingInputs.Store(s, true)
 	return nil
 }
 
 // abortHandler calls Abort. Its error decides nothing, because only the poll that follows tells how the call ended.
-func (h *HTTP) abortHandler(ctx context.Context, t target, call gocall.Call) gocall.Result {
-	r := h.cfg.Handler.Abort(ctx, call)
+func (e *Endpoint) abortHandler(ctx context.Context, t target, call gocall.Call) gocall.Result {
+	r := e.cfg.Handler.Abort(ctx, call)
 	if err := failpoint.HitIn("endpoint.after-abort", t.Dest); err != nil {
 		return gocall.Result{Skipped: true}
 	}
@@ -138,13 +138,13 @@ func (h *HTTP) abortHandler(ctx context.Context, t target, call gocall.Call) goc
 }
 
 // pollHandler asks for the result of a pending call. Without a usable poll, it looks the call up.
-func (h *HTTP) pollHandler(ctx context.Context, t target, call gocall.Call) gocall.Result {
+func (e *Endpoint) pollHandler(ctx context.Context, t target, call gocall.Call) gocall.Result {
 	r := gocall.Park("the handler reported a pending result, but its file has no " + config.CallKind(t.Dir, "poll"))
 	if t.poll() != nil {
-		r = h.cfg.Handler.Poll(ctx, t.Dir, call)
+		r = e.cfg.Handler.Poll(ctx, t.Dir, call)
 	}
 	if r.Outcome == saga.OutcomeParked && t.lookup() != nil {
-		return h.find(ctx, t, call)
+		return e.find(ctx, t, call)
 	}
 	if r.Outcome == saga.OutcomeSucceeded && r.Output != nil && t.hasUndoIDs(call.Pending) && !t.hasUndoIDs(r.Output) {
 		return gocall.Park("Poll returned an output without an ID, which Undo needs; copy the ID from the pending output")
@@ -165,13 +165,13 @@ func (t target) awaitsCallback() bool {
 
 // reclassifyHandler applies the latest file to a handler's pending output, so that a poll that was added since can
 // replace a lost callback. It returns nil for any other output.
-func (h *HTTP) reclassifyHandler(ctx context.Context, t target, stored sagastore.Exchange) *sagastore.AttemptResult {
+func (e *Endpoint) reclassifyHandler(ctx context.Context, t target, stored sagastore.Exchange) *sagastore.AttemptResult {
 	if stored.Status != http.StatusAccepted {
 		return nil
 	}
 	x := storedExchange(stored)
 	x.Result = saga.Result{Outcome: saga.OutcomePending, InDoubt: true, Reason: "pending", Callback: t.awaitsCallback()}
-	return new(h.maskedResult(ctx, t, x, h.redactor(t.spec)))
+	return new(e.maskedResult(ctx, t, x, e.redactor(t.spec)))
 }
 
 // maxReason is the maximum length of a stored error message, in bytes.
@@ -179,9 +179,9 @@ const maxReason = 1000
 
 // handlerExchange converts a handler's result, so that it is redacted and stored like an HTTP response. An output
 // is the body of a 200, or of a 202 if it is pending.
-func (h *HTTP) handlerExchange(t target, r gocall.Result, started time.Time) httpcall.Exchange {
+func (e *Endpoint) handlerExchange(t target, r gocall.Result, started time.Time) httpcall.Exchange {
 	r.Reason = strings.ToValidUTF8(r.Reason[:min(len(r.Reason), maxReason)], "?")
-	r.RetryAfter = min(r.RetryAfter, h.cfg.Live.RetryAfter.Cap)
+	r.RetryAfter = min(r.RetryAfter, e.cfg.Live.RetryAfter.Cap)
 	x := httpcall.Exchange{Result: r.Result, Started: started, Ended: time.Now()}
 	x.Sent = r.Outcome != saga.OutcomeNotSent && r.Outcome != saga.OutcomeParked
 	if r.Reason != "" && r.Outcome != saga.OutcomePending {

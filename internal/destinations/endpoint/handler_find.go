@@ -18,26 +18,26 @@ const MaxFinds = 4
 
 // find looks up the call of t through the handler. The conditions for trusting "not found" are checked first:
 // afterward, the call could have finished in between.
-func (h *HTTP) find(ctx context.Context, t target, call gocall.Call) gocall.Result {
-	known, err := h.knownCall(ctx, t, t.Dir)
+func (e *Endpoint) find(ctx context.Context, t target, call gocall.Call) gocall.Result {
+	known, err := e.knownCall(ctx, t, t.Dir)
 	if err != nil {
 		return inconclusive(err.Error())
 	}
-	doubt := h.checkAbsence(ctx, t, known)
+	doubt := e.checkAbsence(ctx, t, known)
 	// Find could see the first of several writes, and Undo would then race with the rest.
-	release, err := h.cfg.Handler.Locks.Acquire(t.Key)
+	release, err := e.cfg.Handler.Locks.Acquire(t.Key)
 	if err != nil {
 		return inconclusive(err.Error())
 	}
 	release()
 
-	r := h.cfg.Handler.Find(ctx, t.Dir, call)
+	r := e.cfg.Handler.Find(ctx, t.Dir, call)
 	hasRecord := r.Outcome == saga.OutcomeSucceeded || r.Outcome == saga.OutcomeRejected || r.Outcome == saga.OutcomePending
 	if hasRecord && t.Dir == saga.Do && !isSameRecord(call.Pending, r.Output) {
-		r = h.verifyFound(ctx, t, call, r, known)
+		r = e.verifyFound(ctx, t, call, r, known)
 	}
 	if r.Outcome == saga.OutcomeSucceeded && t.Dir == saga.Undo {
-		r = h.verifyUndone(ctx, t, r)
+		r = e.verifyUndone(ctx, t, r)
 	}
 	if doubt != "" && (r.Outcome == saga.OutcomeNotFound || r.Outcome == saga.OutcomeRejected) {
 		r.InDoubt = true
@@ -51,8 +51,8 @@ func inconclusive(reason string) gocall.Result {
 }
 
 // knownCall returns a call in the given direction that has succeeded and still stands, or nil if there is none yet.
-func (h *HTTP) knownCall(ctx context.Context, t target, dir saga.Direction) (*sagastore.OpenStep, error) {
-	known, _, err := h.cfg.Store.FindSucceededCall(ctx, t.Dest, dir, t.SinceSent)
+func (e *Endpoint) knownCall(ctx context.Context, t target, dir saga.Direction) (*sagastore.OpenStep, error) {
+	known, _, err := e.cfg.Store.FindSucceededCall(ctx, t.Dest, dir, t.SinceSent)
 	if errors.Is(err, saga.ErrNoStep) {
 		return nil, nil
 	}
@@ -63,38 +63,38 @@ func (h *HTTP) knownCall(ctx context.Context, t target, dir saga.Direction) (*sa
 }
 
 // argumentsOf returns the arguments of a call that was made earlier.
-func (h *HTTP) argumentsOf(ctx context.Context, step *sagastore.OpenStep) (gocall.Call, error) {
-	t, err := h.openTarget(ctx, *step)
+func (e *Endpoint) argumentsOf(ctx context.Context, step *sagastore.OpenStep) (gocall.Call, error) {
+	t, err := e.openTarget(ctx, *step)
 	if err != nil {
 		return gocall.Call{}, err
 	}
-	return h.handlerCall(t)
+	return e.handlerCall(t)
 }
 
 // findKnownCall looks up a call that has succeeded.
-func (h *HTTP) findKnownCall(ctx context.Context, known *sagastore.OpenStep) gocall.Result {
-	call, err := h.argumentsOf(ctx, known)
+func (e *Endpoint) findKnownCall(ctx context.Context, known *sagastore.OpenStep) gocall.Result {
+	call, err := e.argumentsOf(ctx, known)
 	if err != nil {
 		return inconclusive(err.Error())
 	}
-	return h.cfg.Handler.Find(ctx, known.Dir, call)
+	return e.cfg.Handler.Find(ctx, known.Dir, call)
 }
 
 // checkAbsence returns a reason to doubt a lookup that reports no effect, or "". Looking up a known call detects a
 // Find that never finds anything, for example because Do does not pass the key on.
-func (h *HTTP) checkAbsence(ctx context.Context, t target, known *sagastore.OpenStep) string {
+func (e *Endpoint) checkAbsence(ctx context.Context, t target, known *sagastore.OpenStep) string {
 	if t.Polling() { // the call has returned, and is never assumed to be lost
 		return ""
 	}
-	delay := max(t.spec.Rules.ConsistencyDelayFor(t.Dir), h.cfg.Live.Rules.ConsistencyDelayFor(t.Dir))
-	isIdle := h.cfg.Handler.Locks.Idle(t.Key, t.SinceSent, delay)
+	delay := max(t.spec.Rules.ConsistencyDelayFor(t.Dir), e.cfg.Live.Rules.ConsistencyDelayFor(t.Dir))
+	isIdle := e.cfg.Handler.Locks.Idle(t.Key, t.SinceSent, delay)
 	if !isIdle {
 		return t.request.Method + " may still be running or taking effect"
 	}
 	if known == nil {
 		return ""
 	}
-	control := h.findKnownCall(ctx, known)
+	control := e.findKnownCall(ctx, known)
 	if control.Outcome != saga.OutcomeSucceeded {
 		return "the lookup also failed for a call that is known to have succeeded"
 	}
@@ -104,12 +104,12 @@ func (h *HTTP) checkAbsence(ctx context.Context, t target, known *sagastore.Open
 // verifyFound returns found if Find tells calls apart, and an inconclusive result if it may have reported another
 // step's record. A Find that searches by key shows this by missing an unused key. One that searches by the input,
 // such as an order number, shows it by returning the right record for another call.
-func (h *HTTP) verifyFound(ctx context.Context, t target, call gocall.Call, found gocall.Result, known *sagastore.OpenStep) gocall.Result {
-	control := h.cfg.Handler.Find(ctx, saga.Do, withUnusedKey(t, call))
+func (e *Endpoint) verifyFound(ctx context.Context, t target, call gocall.Call, found gocall.Result, known *sagastore.OpenStep) gocall.Result {
+	control := e.cfg.Handler.Find(ctx, saga.Do, withUnusedKey(t, call))
 	if control.Outcome == saga.OutcomeNotFound {
 		return found
 	}
-	if control.Outcome == found.Outcome && known != nil && h.findsOtherRecord(ctx, known, found) {
+	if control.Outcome == found.Outcome && known != nil && e.findsOtherRecord(ctx, known, found) {
 		return found
 	}
 	got := inconclusive("Find must return ErrNotFound for an unused key, or the right ID for another successful call; got: " +
@@ -121,8 +121,8 @@ func (h *HTTP) verifyFound(ctx context.Context, t target, call gocall.Call, foun
 
 // findsOtherRecord reports whether Find returns the stored record of a known call, and found is another record. The known
 // call had succeeded before this lookup began, so a Find that always returns the latest record cannot pass.
-func (h *HTTP) findsOtherRecord(ctx context.Context, known *sagastore.OpenStep, found gocall.Result) bool {
-	control := h.findKnownCall(ctx, known)
+func (e *Endpoint) findsOtherRecord(ctx context.Context, known *sagastore.OpenStep, found gocall.Result) bool {
+	control := e.findKnownCall(ctx, known)
 	return control.Outcome == saga.OutcomeSucceeded && isSameRecord(known.Response, control.Output) &&
 		!isSameRecord(known.Response, found.Output)
 }
@@ -145,21 +145,21 @@ func withUnusedKey(t target, call gocall.Call) gocall.Call {
 
 // verifyUndone returns found unless FindUndo also reports the undo of a call that still stands, as it would if it took
 // a charge for its refund. Without such a call, or if its output is masked, found is trusted unchecked.
-func (h *HTTP) verifyUndone(ctx context.Context, t target, found gocall.Result) gocall.Result {
-	standing, err := h.knownCall(ctx, t, saga.Do)
+func (e *Endpoint) verifyUndone(ctx context.Context, t target, found gocall.Result) gocall.Result {
+	standing, err := e.knownCall(ctx, t, saga.Do)
 	if err != nil {
 		return inconclusive(err.Error())
 	}
 	if standing == nil || !usableOutput(standing.Response) {
 		return found
 	}
-	call, err := h.argumentsOf(ctx, standing)
+	call, err := e.argumentsOf(ctx, standing)
 	if err != nil {
 		return inconclusive(err.Error())
 	}
 	call.Output = standing.Response
 	call.ByKey = t.spec.Rules.UndoByKey
-	control := h.cfg.Handler.Find(ctx, saga.Undo, withUnusedKey(t, call))
+	control := e.cfg.Handler.Find(ctx, saga.Undo, withUnusedKey(t, call))
 	if control.Outcome == saga.OutcomeSucceeded || control.Outcome == saga.OutcomeUnknown {
 		return inconclusive("FindUndo must return ErrNotFound for a call that was not undone; got: " + cmp.Or(control.Reason, "nil"))
 	}

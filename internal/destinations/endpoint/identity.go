@@ -19,37 +19,37 @@ import (
 type downstreamReads [][]*config.Ref
 
 // downstream is like readDownstream, but caches the result for a second, and keeps it after an error.
-func (h *HTTP) downstream(ctx context.Context) downstreamReads {
-	h.downstreamMu.Lock()
-	defer h.downstreamMu.Unlock()
-	if time.Since(h.downstreamReadsAt) < time.Second {
-		return h.downstreamReads
+func (e *Endpoint) downstream(ctx context.Context) downstreamReads {
+	e.downstreamMu.Lock()
+	defer e.downstreamMu.Unlock()
+	if time.Since(e.downstreamReadsAt) < time.Second {
+		return e.downstreamReads
 	}
-	reads, err := h.readDownstream(ctx)
-	h.downstreamReadsAt = time.Now()
+	reads, err := e.readDownstream(ctx)
+	e.downstreamReadsAt = time.Now()
 	if err != nil {
-		h.cfg.Logger.WarnContext(ctx, "failed to load destinations", "error", err)
-		return h.downstreamReads
+		e.cfg.Logger.WarnContext(ctx, "failed to load destinations", "error", err)
+		return e.downstreamReads
 	}
-	h.downstreamReads = reads
+	e.downstreamReads = reads
 	return reads
 }
 
 // readDownstream returns what other destinations, at their latest versions, read from this destination's
 // responses under any of its names.
-func (h *HTTP) readDownstream(ctx context.Context) (downstreamReads, error) {
-	versions, err := h.cfg.Store.Versions(ctx)
+func (e *Endpoint) readDownstream(ctx context.Context) (downstreamReads, error) {
+	versions, err := e.cfg.Store.Versions(ctx)
 	if err != nil {
 		return nil, err
 	}
 	latest := sagastore.Latest(versions)
-	names := sagastore.Lineage(latest, h.cfg.Live.Name)
+	names := sagastore.Lineage(latest, e.cfg.Live.Name)
 	var out downstreamReads
 	for _, v := range latest {
 		if !slices.ContainsFunc(v.Rules.After, func(name string) bool { return slices.Contains(names, name) }) {
 			continue
 		}
-		other, err := h.parse(v)
+		other, err := e.parse(v)
 		if err != nil {
 			continue // a newer release registered it
 		}
@@ -111,12 +111,12 @@ func addIdentifiers(identity sagastore.Identity, ids []render.Identifier) sagast
 
 // identity returns the identity of a response to the step, given what other destinations read from it.
 // Nothing reads the response to an undo, so only its vendor ID counts.
-func (h *HTTP) identity(t target, response render.Response, downstream downstreamReads, vendorID string) sagastore.Identity {
+func (e *Endpoint) identity(t target, response render.Response, downstream downstreamReads, vendorID string) sagastore.Identity {
 	if t.Dir == saga.Undo {
 		return identityOf(response, nil, nil, vendorID)
 	}
 	undos := [][]render.Identifier{undoIdentifiers(t.spec, t.Route, response)}
-	if live := h.cfg.Live; live.Hash != t.spec.Hash { // a retry sends the corrected undo
+	if live := e.cfg.Live; live.Hash != t.spec.Hash { // a retry sends the corrected undo
 		undos = append(undos, undoIdentifiers(live, live.SameRoute(t.spec, t.Route), response))
 	}
 	return identityOf(response, undos, downstream, vendorID)
@@ -124,11 +124,11 @@ func (h *HTTP) identity(t target, response render.Response, downstream downstrea
 
 // exchangeIdentity returns the identity of x if its response is about the step's own request. An error
 // may name another request, as may a record that a lookup has not accepted.
-func (h *HTTP) exchangeIdentity(ctx context.Context, t target, x httpcall.Exchange, vendorID string) sagastore.Identity {
+func (e *Endpoint) exchangeIdentity(ctx context.Context, t target, x httpcall.Exchange, vendorID string) sagastore.Identity {
 	if x.Outcome != saga.OutcomeSucceeded && x.Outcome != saga.OutcomePending && x.Outcome != saga.OutcomeUnmatched {
 		return nil
 	}
-	return h.identity(t, x.Response, h.downstream(ctx), vendorID)
+	return e.identity(t, x.Response, e.downstream(ctx), vendorID)
 }
 
 // Review is what the destination files make of a response that an operator has supplied for a step.
@@ -144,22 +144,22 @@ type Review struct {
 
 // ReviewResponse examines an unmasked response that an operator has supplied for a step.
 func (r *Reviser) ReviewResponse(ctx context.Context, step sagastore.OpenStep, response sagastore.Response) (Review, error) {
-	h, t, err := r.openResolved(ctx, step)
+	e, t, err := r.openResolved(ctx, step)
 	if err != nil {
 		return Review{}, err
 	}
-	downstream, err := r.downstream(ctx, h)
+	downstream, err := r.downstream(ctx, e)
 	if err != nil {
 		return Review{}, err
 	}
 	x := httpcall.Exchange{Response: render.NewResponse(response.Status, nil, response.Body), Complete: true}
 	review := Review{VendorID: t.vendorID(x)}
-	review.Identity = h.identity(t, x.Response, downstream, review.VendorID)
+	review.Identity = e.identity(t, x.Response, downstream, review.VendorID)
 	if t.pinned != nil && !t.spec.Handler {
 		review.Contradicts = t.contradictsSuccess(x.Response)
 	}
 	review.Missing = x.Response.Missing(responseReads(t.Dir, t.spec.Undo(t.Route), downstream))
-	if latest := h.latestUndo(t.spec, t.Route); review.Missing != "" && latest != nil { // it may have been corrected
+	if latest := e.latestUndo(t.spec, t.Route); review.Missing != "" && latest != nil { // it may have been corrected
 		review.Missing = x.Response.Missing(responseReads(t.Dir, latest, downstream))
 	}
 	return review, nil
@@ -168,11 +168,11 @@ func (r *Reviser) ReviewResponse(ctx context.Context, step sagastore.OpenStep, r
 // NeededFields returns the paths of the fields that the step's undo or a later step reads from its response, such as
 // "transaction.id". No file names the fields that a Go handler reads, so they are described in words.
 func (r *Reviser) NeededFields(ctx context.Context, step sagastore.OpenStep) ([]string, error) {
-	h, t, err := r.openResolved(ctx, step)
+	e, t, err := r.openResolved(ctx, step)
 	if err != nil {
 		return nil, err
 	}
-	downstream, err := r.downstream(ctx, h)
+	downstream, err := r.downstream(ctx, e)
 	if err != nil {
 		return nil, err
 	}
@@ -180,7 +180,7 @@ func (r *Reviser) NeededFields(ctx context.Context, step sagastore.OpenStep) ([]
 	if own := t.spec.Undo(t.Route); t.Dir == saga.Do && t.spec.Handler && own != nil && !own.ByKey {
 		fields = append(fields, "the output of the handler's Do")
 	}
-	undo := cmp.Or(h.latestUndo(t.spec, t.Route), t.spec.Undo(t.Route))
+	undo := cmp.Or(e.latestUndo(t.spec, t.Route), t.spec.Undo(t.Route))
 	for _, ref := range responseReads(t.Dir, undo, downstream) {
 		if ref.Path.Fields() != "" {
 			fields = append(fields, ref.Path.Fields())
@@ -190,30 +190,30 @@ func (r *Reviser) NeededFields(ctx context.Context, step sagastore.OpenStep) ([]
 	return slices.Compact(fields), nil
 }
 
-// downstream is like h.readDownstream, but reads only once.
-func (r *Reviser) downstream(ctx context.Context, h *HTTP) (downstreamReads, error) {
-	if reads, found := r.reads[h]; found {
+// downstream is like e.readDownstream, but reads only once.
+func (r *Reviser) downstream(ctx context.Context, e *Endpoint) (downstreamReads, error) {
+	if reads, found := r.reads[e]; found {
 		return reads, nil
 	}
-	reads, err := h.readDownstream(ctx)
+	reads, err := e.readDownstream(ctx)
 	if err != nil {
 		return nil, err
 	}
-	r.reads[h] = reads
+	r.reads[e] = reads
 	return reads, nil
 }
 
 // openResolved returns the endpoint and the target of a step that an operator resolves.
-func (r *Reviser) openResolved(ctx context.Context, step sagastore.OpenStep) (*HTTP, target, error) {
-	h, err := r.endpoint(ctx, step.Dest)
+func (r *Reviser) openResolved(ctx context.Context, step sagastore.OpenStep) (*Endpoint, target, error) {
+	e, err := r.endpoint(ctx, step.Dest)
 	if err != nil {
 		return nil, target{}, err
 	}
-	if _, err := h.decodeRequest(step.Claimed); err != nil {
+	if _, err := e.decodeRequest(step.Claimed); err != nil {
 		step.Sent = false // an unreadable request must not keep an operator from resolving its step
 	}
-	t, err := h.openTarget(ctx, step)
-	return h, t, err
+	t, err := e.openTarget(ctx, step)
+	return e, t, err
 }
 
 // responseReads returns what an undo, which may be nil, and the later steps read from the response to a step.
@@ -231,14 +231,14 @@ func responseReads(dir saga.Direction, undo *config.Call, downstream downstreamR
 // IdentifyRestored returns the identity of the masked response to a do step that a recovery has found
 // in a step event. It uses the undos of all routes, because the step's version may be unknown.
 func (r *Reviser) IdentifyRestored(ctx context.Context, dest string, response sagastore.Response) (sagastore.Identity, error) {
-	h, err := r.endpoint(ctx, dest)
+	e, err := r.endpoint(ctx, dest)
 	if err != nil {
 		return nil, err
 	}
 	restored := render.NewResponse(response.Status, nil, response.Body)
 	var undos [][]render.Identifier
-	for route := range h.cfg.Live.Routes {
-		undos = append(undos, undoIdentifiers(h.cfg.Live, route, restored))
+	for route := range e.cfg.Live.Routes {
+		undos = append(undos, undoIdentifiers(e.cfg.Live, route, restored))
 	}
-	return identityOf(restored, undos, h.downstream(ctx), ""), nil
+	return identityOf(restored, undos, e.downstream(ctx), ""), nil
 }

@@ -29,12 +29,12 @@ type answer struct {
 }
 
 // poll queries the result of a pending request.
-func (h *HTTP) poll(ctx context.Context, t target) sagastore.AttemptResult {
-	accepted, err := h.accepted(ctx, t)
+func (e *Endpoint) poll(ctx context.Context, t target) sagastore.AttemptResult {
+	accepted, err := e.accepted(ctx, t)
 	if err != nil {
 		return sagastore.AttemptResult{Released: true}
 	}
-	out := h.queryPending(ctx, t, accepted)
+	out := e.queryPending(ctx, t, accepted)
 	out.VendorID = t.polledVendorID(out, accepted)
 	return out
 }
@@ -49,29 +49,29 @@ func (t target) polledVendorID(polled sagastore.AttemptResult, accepted render.R
 }
 
 // queryPending polls a pending request. Without a usable poll, it looks the request up.
-func (h *HTTP) queryPending(ctx context.Context, t target, accepted render.Response) sagastore.AttemptResult {
+func (e *Endpoint) queryPending(ctx context.Context, t target, accepted render.Response) sagastore.AttemptResult {
 	if t.poll() == nil && t.lookup() == nil {
 		// The step was reclassified under a version that this process has not loaded yet.
 		return sagastore.AttemptResult{Result: saga.Result{Outcome: saga.OutcomeUnknown, Reason: "the destination file has no poll"}}
 	}
 	if t.poll() == nil {
-		return h.lookup(ctx, t)
+		return e.lookup(ctx, t)
 	}
 	scope := t.scope(accepted)
 	scope.Accepted = accepted
-	a := h.query(ctx, t, "poll", t.poll(), scope, func(poll *config.Query, scope render.Scope) classify.Verdict {
-		return classify.Poll(poll, scope, func() render.Response { return h.latestPending(ctx, t) })
+	a := e.query(ctx, t, "poll", t.poll(), scope, func(poll *config.Query, scope render.Scope) classify.Verdict {
+		return classify.Poll(poll, scope, func() render.Response { return e.latestPending(ctx, t) })
 	})
 	if a.Outcome == saga.OutcomeParked && t.lookup() != nil {
-		return h.lookup(ctx, t)
+		return e.lookup(ctx, t)
 	}
-	return h.queryResult(ctx, t, a)
+	return e.queryResult(ctx, t, a)
 }
 
 // latestPending returns the latest response that has found the request pending. If that cannot be loaded, the
 // result is unavailable, so a rule that reads it decides nothing.
-func (h *HTTP) latestPending(ctx context.Context, t target) render.Response {
-	stored, err := h.cfg.Store.LatestPendingResponse(ctx, t.Claimed)
+func (e *Endpoint) latestPending(ctx context.Context, t target) render.Response {
+	stored, err := e.cfg.Store.LatestPendingResponse(ctx, t.Claimed)
 	if err != nil {
 		return render.Response{}
 	}
@@ -79,40 +79,40 @@ func (h *HTTP) latestPending(ctx context.Context, t target) render.Response {
 }
 
 // lookup queries the result of an in-doubt request.
-func (h *HTTP) lookup(ctx context.Context, t target) sagastore.AttemptResult {
-	acknowledged, err := h.acknowledged(ctx, t)
+func (e *Endpoint) lookup(ctx context.Context, t target) sagastore.AttemptResult {
+	acknowledged, err := e.acknowledged(ctx, t)
 	if err != nil {
 		return sagastore.AttemptResult{Released: true}
 	}
-	a := h.sendLookup(ctx, t, t)
+	a := e.sendLookup(ctx, t, t)
 	early := t.SinceSent < t.spec.Rules.ConsistencyDelayFor(t.Dir) // the response may be stale when it arrives
 	switch {
 	case a.Outcome != saga.OutcomeNotFound || t.Polling():
 	case acknowledged:
 		a.Result = saga.Result{Outcome: saga.OutcomeParked, Reason: "the lookup finds nothing, but the API responded to the request with a 2xx"}
-	case early || !h.trustsNotFound(ctx, t):
+	case early || !e.trustsNotFound(ctx, t):
 		a.InDoubt = true
 		a.Reason += "; inconclusive until the consistency delay has passed and the lookup finds a known successful call"
 	default:
-		a = h.sendLookup(ctx, t, t) // the index may have caught up since the first query
+		a = e.sendLookup(ctx, t, t) // the index may have caught up since the first query
 	}
 	switch a.Outcome {
 	case saga.OutcomeSucceeded, saga.OutcomeRejected, saga.OutcomePending:
 		a.InDoubt = a.Outcome == saga.OutcomeRejected && early && !t.Polling()
-		if reason := h.verifyRecord(ctx, t, a); reason != "" {
+		if reason := e.verifyRecord(ctx, t, a); reason != "" {
 			a.Result = saga.Result{Outcome: saga.OutcomeUnknown, InDoubt: true, Reason: "lookup: " + reason}
 		}
 	}
-	return h.queryResult(ctx, t, a)
+	return e.queryResult(ctx, t, a)
 }
 
 // acknowledged reports whether the API has sent the step an unmatched 2xx. Its work may then be
 // unfinished, which a search need not show.
-func (h *HTTP) acknowledged(ctx context.Context, t target) (bool, error) {
+func (e *Endpoint) acknowledged(ctx context.Context, t target) (bool, error) {
 	if t.Stored.Kind == 0 || t.Polling() {
 		return false, nil
 	}
-	stored, err := h.cfg.Store.StoredResponse(ctx, t.Claimed)
+	stored, err := e.cfg.Store.StoredResponse(ctx, t.Claimed)
 	if errors.Is(err, saga.ErrNoResponse) {
 		return false, nil
 	}
@@ -138,18 +138,18 @@ func unrendered(q *config.Query, out render.Rendered) answer {
 
 // query sends a request within the deadline and trace of t. purpose is "poll", "lookup" or "abort". The
 // outcome is OutcomeParked if the request cannot be rendered.
-func (h *HTTP) query(
+func (e *Endpoint) query(
 	ctx context.Context, t target, purpose string, q *config.Query, scope render.Scope,
 	verdict func(*config.Query, render.Scope) classify.Verdict,
 ) answer {
 	scope.OwnKey = uuid.NewString() // a repeated key would make some APIs replay an earlier response
-	out := scope.Render(h.cfg.Live, &q.Call)
+	out := scope.Render(e.cfg.Live, &q.Call)
 	if out.Outcome != 0 {
 		return unrendered(q, out)
 	}
 	out.Request.Header = append(out.Request.Header, render.Header{Name: "Cache-Control", Value: "no-cache"})
-	x := h.send(ctx, config.CallKind(t.Dir, purpose), httpcall.Attempt{
-		Request: out.Request, Key: scope.OwnKey, Traceparent: h.traceparent(t.Claimed), Deadline: t.Deadline, Connection: t.Connection,
+	x := e.send(ctx, config.CallKind(t.Dir, purpose), httpcall.Attempt{
+		Request: out.Request, Key: scope.OwnKey, Traceparent: e.traceparent(t.Claimed), Deadline: t.Deadline, Connection: t.Connection,
 	})
 	gone := x.Status == http.StatusNotFound || x.Status == http.StatusGone
 	a := answer{Exchange: x, fault: x.Outcome == saga.OutcomeNotSent || x.Outcome == saga.OutcomeMisconfigured && !gone || x.Status >= 500}
@@ -169,14 +169,14 @@ func (h *HTTP) query(
 }
 
 // sendLookup looks up the request of step during the attempt t.
-func (h *HTTP) sendLookup(ctx context.Context, t, step target) answer {
+func (e *Endpoint) sendLookup(ctx context.Context, t, step target) answer {
 	q := step.lookup()
 	if q == nil {
 		return unsent("the destination file has no lookup")
 	}
 	scope := step.scope(render.Response{})
 	if q.Call.Reads(expr.From) || q.Call.Reads(expr.Response) {
-		responses, err := h.cfg.Store.Responses(ctx, step.Claimed)
+		responses, err := e.cfg.Store.Responses(ctx, step.Claimed)
 		if err != nil {
 			a := unsent("lookup: " + err.Error())
 			a.Outcome = saga.OutcomeUnknown
@@ -186,20 +186,20 @@ func (h *HTTP) sendLookup(ctx context.Context, t, step target) answer {
 		scope.Input = Input(step.Claimed, responses)
 		scope.Response = scope.Input.Responses[step.Dest]
 	}
-	return h.query(ctx, t, "lookup", q, scope, classify.Lookup)
+	return e.query(ctx, t, "lookup", q, scope, classify.Lookup)
 }
 
 // queryResult converts an answer into the result to store.
-func (h *HTTP) queryResult(ctx context.Context, t target, a answer) sagastore.AttemptResult {
-	out := h.recordResult(ctx, t, a.Exchange, a.record)
+func (e *Endpoint) queryResult(ctx context.Context, t target, a answer) sagastore.AttemptResult {
+	out := e.recordResult(ctx, t, a.Exchange, a.record)
 	out.Fault = a.fault
 	return out
 }
 
 // recordResult is like maskedResult, but stores the record of a final or pending result instead of the
 // whole response, because the undo, polls and later steps read it.
-func (h *HTTP) recordResult(ctx context.Context, t target, x httpcall.Exchange, record render.Response) sagastore.AttemptResult {
-	redactor := h.redactor(t.spec)
+func (e *Endpoint) recordResult(ctx context.Context, t target, x httpcall.Exchange, record render.Response) sagastore.AttemptResult {
+	redactor := e.redactor(t.spec)
 	dropped := record.Body()
 	if x.Outcome == saga.OutcomeSucceeded || x.Outcome == saga.OutcomePending {
 		dropped = x.Body
@@ -207,48 +207,48 @@ func (h *HTTP) recordResult(ctx context.Context, t target, x httpcall.Exchange, 
 		x.Body = record.Body()
 	}
 	x.Body = redactor.Related(x.Body, dropped)
-	return h.maskedResult(ctx, t, x, redactor)
+	return e.maskedResult(ctx, t, x, redactor)
 }
 
 // trustsNotFound reports whether "not found" can be trusted. The lookup must find a call that is
 // known to have succeeded, which rules out a wrong URL or a missing gateway route. If that call was
 // made after t, it also rules out a lagging index.
-func (h *HTTP) trustsNotFound(ctx context.Context, t target) bool {
-	known, later, err := h.cfg.Store.FindSucceededCall(ctx, t.Dest, t.Dir, t.SinceSent)
+func (e *Endpoint) trustsNotFound(ctx context.Context, t target) bool {
+	known, later, err := e.cfg.Store.FindSucceededCall(ctx, t.Dest, t.Dir, t.SinceSent)
 	if err != nil {
 		return false
 	}
 	if !later && t.SinceSent < saga.UnprovenFactor*t.spec.Rules.ConsistencyDelayFor(t.Dir) {
 		return false
 	}
-	return h.findKnown(ctx, t, known).Outcome == saga.OutcomeSucceeded
+	return e.findKnown(ctx, t, known).Outcome == saga.OutcomeSucceeded
 }
 
 // findKnown looks up a call that is known to have succeeded, with the lookup of t and within its
 // deadline.
-func (h *HTTP) findKnown(ctx context.Context, t target, known sagastore.OpenStep) answer {
-	request, err := h.decodeRequest(known.Claimed)
+func (e *Endpoint) findKnown(ctx context.Context, t target, known sagastore.OpenStep) answer {
+	request, err := e.decodeRequest(known.Claimed)
 	if err != nil {
 		return unsent(err.Error())
 	}
 	step := t
 	step.Claimed = known.Claimed
 	step.request = request
-	if other, err := h.openTarget(ctx, known); err == nil && other.Route != t.Route && other.pinned != nil && other.lookup() != nil {
+	if other, err := e.openTarget(ctx, known); err == nil && other.Route != t.Route && other.pinned != nil && other.lookup() != nil {
 		step = other // another route's record needs that route's rules
 	}
-	return h.sendLookup(ctx, t, step)
+	return e.sendLookup(ctx, t, step)
 }
 
 // verifyRecord returns a reason to suspect that the lookup found the wrong record, or "". Some APIs
 // respond to an unrecognized query with their latest record. Looking up a known success must
 // therefore not yield another result, this record's ID, or an ID other than the one that its undo read.
-func (h *HTTP) verifyRecord(ctx context.Context, t target, found answer) string {
+func (e *Endpoint) verifyRecord(ctx context.Context, t target, found answer) string {
 	id := config.RecordID
 	if undo := t.spec.Undo(t.Route); t.Dir == saga.Do && undo != nil && len(undo.ReadsResponse) > 0 {
 		id = undo.ReadsResponse[0]
 	}
-	known, _, err := h.cfg.Store.FindSucceededCall(ctx, t.Dest, t.Dir, t.SinceSent)
+	known, _, err := e.cfg.Store.FindSucceededCall(ctx, t.Dest, t.Dir, t.SinceSent)
 	switch {
 	case errors.Is(err, saga.ErrNoStep):
 		return ""
@@ -261,7 +261,7 @@ func (h *HTTP) verifyRecord(ctx context.Context, t target, found answer) string 
 		return ""
 	}
 	t.Deadline = time.Time{} // may have passed; this lookup is safe after the lease
-	control := h.findKnown(ctx, t, known)
+	control := e.findKnown(ctx, t, known)
 	got := control.record.Value(id)
 	wrongID := hasID && control.Outcome == saga.OutcomeSucceeded && control.Status/100 == 2 && // an error response is not a record
 		(got != "" && got == found.record.Value(id) || got != want && id != config.RecordID)

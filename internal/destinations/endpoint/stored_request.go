@@ -32,19 +32,19 @@ func renderedRequest(r render.Request) any {
 
 // request returns the step's request, from memory if this process just rendered it and from storage
 // otherwise.
-func (h *HTTP) request(c sagastore.Claimed) (render.Request, error) {
+func (e *Endpoint) request(c sagastore.Claimed) (render.Request, error) {
 	if r, ok := c.Rendered.(*render.Request); ok {
 		return *r, nil
 	}
-	return h.decodeRequest(c)
+	return e.decodeRequest(c)
 }
 
 // encodeRequest encodes r for storage. Any ciphertext is bound to the step.
-func (h *HTTP) encodeRequest(r render.Request, redactor *httpcall.Redactor, c sagastore.Claimed, dir saga.Direction) ([]byte, error) {
+func (e *Endpoint) encodeRequest(r render.Request, redactor *httpcall.Redactor, c sagastore.Claimed, dir saga.Direction) ([]byte, error) {
 	out := stored{Request: r}
 	if view, hidden := redactor.Request(r); hidden {
 		var err error
-		out.Encrypted, err = h.keyring.Encrypt(marshalStored(out, ownerOf(c)), stepName(c, dir))
+		out.Encrypted, err = e.keyring.Encrypt(marshalStored(out, ownerOf(c)), stepName(c, dir))
 		if err != nil {
 			return nil, fmt.Errorf("encrypt redacted fields: %w", err)
 		}
@@ -61,7 +61,7 @@ func stepName(c sagastore.Claimed, dir saga.Direction) string {
 func ownerOf(c sagastore.Claimed) Owner { return Owner{Saga: c.Saga, Destination: c.Dest} }
 
 // decodeRequest decodes the stored request, decrypting it if necessary.
-func (h *HTTP) decodeRequest(c sagastore.Claimed) (render.Request, error) {
+func (e *Endpoint) decodeRequest(c sagastore.Claimed) (render.Request, error) {
 	in, err := unmarshalStored(c.Content, ownerOf(c))
 	if err != nil {
 		return render.Request{}, err
@@ -69,7 +69,7 @@ func (h *HTTP) decodeRequest(c sagastore.Claimed) (render.Request, error) {
 	if in.Encrypted == "" {
 		return in.Request, nil
 	}
-	plain, err := h.keyring.Decrypt(in.Encrypted, stepName(c, c.Dir))
+	plain, err := e.keyring.Decrypt(in.Encrypted, stepName(c, c.Dir))
 	if err != nil {
 		return render.Request{}, err
 	}

@@ -27,7 +27,7 @@ func FuzzStored(f *testing.F) {
 	}
 	keyring, err := keyring.Parse("MDEyMzQ1Njc4OWFiY2RlZjAxMjM0NTY3ODlhYmNkZWY=")
 	require.NoError(f, err)
-	h := &HTTP{keyring: keyring}
+	h := &Endpoint{keyring: keyring}
 	f.Fuzz(func(t *testing.T, method, base, url, name, value string, body []byte, route int, fields bool) {
 		if body != nil && !json.Valid(body) {
 			return // the renderer only produces JSON

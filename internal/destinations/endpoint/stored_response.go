@@ -33,7 +33,7 @@ func isLossy(stored sagastore.Exchange) bool {
 }
 
 // offlineEndpoint returns an endpoint whose live file is v, a version of dest, for use without calling it.
-func offlineEndpoint(store Store, dest string, v *sagastore.Version) (*HTTP, error) {
+func offlineEndpoint(store Store, dest string, v *sagastore.Version) (*Endpoint, error) {
 	if v == nil {
 		return nil, fmt.Errorf("%w: %s", sagastore.ErrUnknownVersion, dest)
 	}
@@ -41,30 +41,30 @@ func offlineEndpoint(store Store, dest string, v *sagastore.Version) (*HTTP, err
 	if err != nil {
 		return nil, err
 	}
-	h, err := New(Config{Live: file, Store: store})
+	e, err := New(Config{Live: file, Store: store})
 	if err != nil {
 		return nil, err
 	}
-	h.liveVersion = v.Version
-	h.specs[versionKey{dest, v.Version}] = file
-	return h, nil
+	e.liveVersion = v.Version
+	e.specs[versionKey{dest, v.Version}] = file
+	return e, nil
 }
 
 // openTarget returns the target of a step that was loaded outside an attempt.
-func (h *HTTP) openTarget(ctx context.Context, step sagastore.OpenStep) (target, error) {
-	s, err := h.version(ctx, step.SpecVersion)
+func (e *Endpoint) openTarget(ctx context.Context, step sagastore.OpenStep) (target, error) {
+	s, err := e.version(ctx, step.SpecVersion)
 	if err != nil {
 		return target{}, err
 	}
 	var request render.Request
 	if step.Sent {
-		request, err = h.decodeRequest(step.Claimed)
+		request, err = e.decodeRequest(step.Claimed)
 		if err != nil {
 			return target{}, err
 		}
 	}
-	t := newTarget(s, h.cfg.Live, step.Claimed, request)
-	if err := h.followRename(&t); err != nil {
+	t := newTarget(s, e.cfg.Live, step.Claimed, request)
+	if err := e.followRename(&t); err != nil {
 		return target{}, err
 	}
 	return t, nil
@@ -74,18 +74,18 @@ func (h *HTTP) openTarget(ctx context.Context, step sagastore.OpenStep) (target,
 // safe for concurrent use.
 type Reviser struct {
 	store     Store
-	endpoints map[string]*HTTP
-	reads     map[*HTTP]downstreamReads
+	endpoints map[string]*Endpoint
+	reads     map[*Endpoint]downstreamReads
 }
 
 // NewReviser returns a Reviser.
 func NewReviser(store Store) *Reviser {
-	return &Reviser{store: store, endpoints: map[string]*HTTP{}, reads: map[*HTTP]downstreamReads{}}
+	return &Reviser{store: store, endpoints: map[string]*Endpoint{}, reads: map[*Endpoint]downstreamReads{}}
 }
 
-func (r *Reviser) endpoint(ctx context.Context, dest string) (*HTTP, error) {
-	if h := r.endpoints[dest]; h != nil {
-		return h, nil
+func (r *Reviser) endpoint(ctx context.Context, dest string) (*Endpoint, error) {
+	if e := r.endpoints[dest]; e != nil {
+		return e, nil
 	}
 	versions, err := r.store.Versions(ctx)
 	if err == nil {
@@ -98,23 +98,23 @@ func (r *Reviser) endpoint(ctx context.Context, dest string) (*HTTP, error) {
 func (r *Reviser) CorrectUndo(
 	ctx context.Context, undo, do sagastore.OpenStep, stored sagastore.Exchange,
 ) (*sagastore.CorrectedUndo, error) {
-	h, err := r.endpoint(ctx, undo.Dest)
+	e, err := r.endpoint(ctx, undo.Dest)
 	if err != nil {
 		return nil, err
 	}
-	if h.liveVersion <= undo.SpecVersion {
+	if e.liveVersion <= undo.SpecVersion {
 		return nil, nil
 	}
 	if !undo.Sent {
 		undo.Route = do.Route
 	}
-	old, err := h.openTarget(ctx, undo)
+	old, err := e.openTarget(ctx, undo)
 	if err != nil {
 		return nil, err
 	}
-	forward, err := h.openTarget(ctx, do)
-	live := h.cfg.Live
-	route := h.cfg.Live.SameRoute(old.spec, undo.Route)
+	forward, err := e.openTarget(ctx, do)
+	live := e.cfg.Live
+	route := e.cfg.Live.SameRoute(old.spec, undo.Route)
 	if err != nil {
 		return nil, err
 	}
@@ -135,13 +135,13 @@ func (r *Reviser) CorrectUndo(
 			return nil, nil
 		}
 	}
-	redactor := h.redactor(old.spec)
+	redactor := e.redactor(old.spec)
 	redactor.Learn(forward.request)
-	content, err := h.encodeRequest(corrected.Request, redactor, undo.Claimed, saga.Undo)
+	content, err := e.encodeRequest(corrected.Request, redactor, undo.Claimed, saga.Undo)
 	if err != nil {
 		return nil, err
 	}
-	return &sagastore.CorrectedUndo{Version: h.liveVersion, Route: route, Content: content}, nil
+	return &sagastore.CorrectedUndo{Version: e.liveVersion, Route: route, Content: content}, nil
 }
 
 // RenewUndo implements [sagastore.Reviser].
@@ -172,15 +172,15 @@ func (r *Reviser) RenewUndo(
 
 // renderWithNewKey returns the encoded request of an undo that contains its key.
 func (r *Reviser) renderWithNewKey(ctx context.Context, undo, do sagastore.OpenStep, stored sagastore.Exchange) ([]byte, error) {
-	h, err := r.endpoint(ctx, undo.Dest)
+	e, err := r.endpoint(ctx, undo.Dest)
 	if err != nil {
 		return nil, err
 	}
-	old, err := h.openTarget(ctx, undo)
+	old, err := e.openTarget(ctx, undo)
 	if err != nil {
 		return nil, err
 	}
-	forward, err := h.openTarget(ctx, do)
+	forward, err := e.openTarget(ctx, do)
 	if err != nil {
 		return nil, err
 	}
@@ -197,28 +197,28 @@ func (r *Reviser) renderWithNewKey(ctx context.Context, undo, do sagastore.OpenS
 	if same.Outcome == 0 && next.Outcome == 0 && sameRequest(same.Request, old.request) {
 		renewed = next.Request
 	}
-	redactor := h.redactor(old.spec)
+	redactor := e.redactor(old.spec)
 	redactor.Learn(forward.request)
-	return h.encodeRequest(renewed, redactor, undo.Claimed, saga.Undo)
+	return e.encodeRequest(renewed, redactor, undo.Claimed, saga.Undo)
 }
 
 // RenderUndo implements [sagastore.UndoRenderer].
 func (r *Reviser) RenderUndo(ctx context.Context, do sagastore.OpenStep, stored sagastore.Exchange) (saga.UndoMode, []byte, error) {
-	h, err := r.endpoint(ctx, do.Dest)
+	e, err := r.endpoint(ctx, do.Dest)
 	if err != nil {
 		return 0, nil, err
 	}
-	t, err := h.openTarget(ctx, do)
+	t, err := e.openTarget(ctx, do)
 	if err != nil {
 		return 0, nil, err
 	}
-	redactor := h.redactor(t.spec)
+	redactor := e.redactor(t.spec)
 	redactor.Learn(t.request)
 	var response render.Response
 	if !t.spec.Handler || usableOutput(stored.Body) {
 		response = storedExchange(stored).Response
 	}
-	mode, content, _ := h.undo(ctx, t.spec, do.Claimed, t.request, response, redactor)
+	mode, content, _ := e.undo(ctx, t.spec, do.Claimed, t.request, response, redactor)
 	return mode, content, nil
 }
 
@@ -228,11 +228,11 @@ func sameRequest(a, b render.Request) bool {
 
 // Reclassify implements [sagastore.Reviser].
 func (r *Reviser) Reclassify(ctx context.Context, step sagastore.OpenStep, stored sagastore.Exchange) (*sagastore.AttemptResult, error) {
-	h, err := r.endpoint(ctx, step.Dest)
+	e, err := r.endpoint(ctx, step.Dest)
 	if err != nil {
 		return nil, err
 	}
-	t, err := h.openTarget(ctx, step)
+	t, err := e.openTarget(ctx, step)
 	if err != nil {
 		return nil, err
 	}
@@ -240,13 +240,13 @@ func (r *Reviser) Reclassify(ctx context.Context, step sagastore.OpenStep, store
 		return nil, nil
 	}
 	if t.spec.Handler {
-		return h.reclassifyHandler(ctx, t, stored), nil
+		return e.reclassifyHandler(ctx, t, stored), nil
 	}
 	x := storedExchange(stored)
 	v := t.classify(x.Response, false)
 	switch {
 	case v.Rule != nil && v.Outcome == saga.OutcomeSucceeded && t.Dir == saga.Do:
-		x.Result = h.checkStoredSuccess(ctx, t, stored, v.Result)
+		x.Result = e.checkStoredSuccess(ctx, t, stored, v.Result)
 	case v.Rule != nil:
 		x.Result = v.Result
 	case errors.Is(v.Err, expr.ErrUnavailable) && isLossy(stored) && (v.Outcome == saga.OutcomeUnmatched || x.Status/100 == 2):
@@ -254,7 +254,7 @@ func (r *Reviser) Reclassify(ctx context.Context, step sagastore.OpenStep, store
 	default:
 		return nil, nil
 	}
-	out := h.maskedResult(ctx, t, x, h.redactor(t.spec))
+	out := e.maskedResult(ctx, t, x, e.redactor(t.spec))
 	// The copy must stay as usable as the original, whose Err marks it as truncated.
 	out.Exchange.Header = stored.Header
 	out.Exchange.Body = stored.Body
@@ -266,9 +266,9 @@ func (r *Reviser) Reclassify(ctx context.Context, step sagastore.OpenStep, store
 
 // checkStoredSuccess returns success, the result of a do step's stored response, unless that response lacks a value
 // which the original may have had.
-func (h *HTTP) checkStoredSuccess(ctx context.Context, t target, stored sagastore.Exchange, success saga.Result) saga.Result {
+func (e *Endpoint) checkStoredSuccess(ctx context.Context, t target, stored sagastore.Exchange, success saga.Result) saga.Result {
 	response := storedExchange(stored).Response
-	missing := h.unreadable(ctx, t.spec, t.Route, response)
+	missing := e.unreadable(ctx, t.spec, t.Route, response)
 	switch {
 	case missing != "" && isLossy(stored):
 		return unavailable(stored.Status, missing)
@@ -276,10 +276,10 @@ func (h *HTTP) checkStoredSuccess(ctx context.Context, t target, stored sagastor
 		first := t.attempt()
 		first.Number = 1 // a retry resets the count
 		return classify.Unreadable(first, response, missing)
-	case !isLossy(stored) || h.chooseUndo(t.spec, t.Claimed, t.request, response).Outcome != saga.OutcomeParked:
+	case !isLossy(stored) || e.chooseUndo(t.spec, t.Claimed, t.request, response).Outcome != saga.OutcomeParked:
 		return success
 	}
-	latest := h.renderLatestUndo(t.spec, t.Claimed, t.request, response)
+	latest := e.renderLatestUndo(t.spec, t.Claimed, t.request, response)
 	if latest.Outcome != 0 {
 		return unavailable(stored.Status, latest.MissingValue)
 	}
@@ -306,16 +306,16 @@ func unavailable(status int, missingValue string) saga.Result {
 // masked, and the undo is rendered from it if a do step has succeeded. The error wraps
 // sagastore.ErrUnusablePayload if the call has no callback.result, or the payload has no readable ID.
 func ClassifyPayload(ctx context.Context, store Store, step sagastore.OpenStep, payload []byte) (*sagastore.AttemptResult, error) {
-	h, err := offlineEndpoint(store, step.Dest, step.Latest)
+	e, err := offlineEndpoint(store, step.Dest, step.Latest)
 	if err != nil {
 		return nil, err
 	}
-	return h.ClassifyPayload(ctx, step, payload)
+	return e.ClassifyPayload(ctx, step, payload)
 }
 
 // ClassifyPayload is like the function [ClassifyPayload], but uses the endpoint's own file and keys.
-func (h *HTTP) ClassifyPayload(ctx context.Context, step sagastore.OpenStep, payload []byte) (*sagastore.AttemptResult, error) {
-	t, err := h.openTarget(ctx, step)
+func (e *Endpoint) ClassifyPayload(ctx context.Context, step sagastore.OpenStep, payload []byte) (*sagastore.AttemptResult, error) {
+	t, err := e.openTarget(ctx, step)
 	if err != nil {
 		return nil, err
 	}
@@ -327,7 +327,7 @@ func (h *HTTP) ClassifyPayload(ctx context.Context, step sagastore.OpenStep, pay
 		return nil, fmt.Errorf("%w: the callback has no result; deliver only the id, without direction and payload", sagastore.ErrUnusablePayload)
 	}
 	scope := t.scope(render.NewResponse(http.StatusOK, nil, payload))
-	scope.Accepted, err = h.accepted(ctx, t)
+	scope.Accepted, err = e.accepted(ctx, t)
 	if err != nil {
 		return nil, err
 	}
@@ -341,7 +341,7 @@ func (h *HTTP) ClassifyPayload(ctx context.Context, step sagastore.OpenStep, pay
 	if v.Outcome == saga.OutcomeSucceeded {
 		x.Result.Reason = ""
 	}
-	out := h.recordResult(ctx, t, x, v.Record)
+	out := e.recordResult(ctx, t, x, v.Record)
 	out.Claimed = step.Claimed
 	out.VendorID = id
 	return &out, nil
@@ -362,11 +362,11 @@ func HasCallback(v *sagastore.Version) bool {
 }
 
 // accepted returns the step's pending response, or the zero Response if it has none.
-func (h *HTTP) accepted(ctx context.Context, t target) (render.Response, error) {
+func (e *Endpoint) accepted(ctx context.Context, t target) (render.Response, error) {
 	if t.Stored.Kind != saga.Polled && t.Stored.Kind != saga.Awaited {
 		return render.Response{}, nil
 	}
-	stored, err := h.cfg.Store.StoredResponse(ctx, t.Claimed)
+	stored, err := e.cfg.Store.StoredResponse(ctx, t.Claimed)
 	if errors.Is(err, saga.ErrNoResponse) {
 		return render.Response{}, nil
 	}

@@ -36,11 +36,11 @@ func newTarget(s, latest *config.Spec, c sagastore.Claimed, request render.Reque
 
 // followRename takes the latest call from the file that replaced a renamed destination. A call to
 // another endpoint is ignored, because that file may have replaced several destinations.
-func (h *HTTP) followRename(t *target) error {
+func (e *Endpoint) followRename(t *target) error {
 	if t.Successor == nil || t.pinned == nil {
 		return nil
 	}
-	successor, err := h.parse(t.Successor)
+	successor, err := e.parse(t.Successor)
 	if err != nil {
 		return err
 	}

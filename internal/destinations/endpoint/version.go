@@ -17,36 +17,36 @@ type versionKey struct {
 
 // version returns the spec of version n. The error wraps a *yamlfile.Problems if this release cannot
 // parse it.
-func (h *HTTP) version(ctx context.Context, n int) (*config.Spec, error) {
-	if s := h.cached(versionKey{h.cfg.Live.Name, n}); s != nil {
+func (e *Endpoint) version(ctx context.Context, n int) (*config.Spec, error) {
+	if s := e.cached(versionKey{e.cfg.Live.Name, n}); s != nil {
 		return s, nil
 	}
-	v, err := h.cfg.Store.VersionOf(ctx, h.cfg.Live.Name, n)
+	v, err := e.cfg.Store.VersionOf(ctx, e.cfg.Live.Name, n)
 	if err != nil {
 		return nil, err
 	}
-	return h.parse(v)
+	return e.parse(v)
 }
 
-func (h *HTTP) cached(key versionKey) *config.Spec {
-	h.mu.Lock()
-	defer h.mu.Unlock()
-	return h.specs[key]
+func (e *Endpoint) cached(key versionKey) *config.Spec {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	return e.specs[key]
 }
 
 // parse returns the spec of v, caching the result.
-func (h *HTTP) parse(v *sagastore.Version) (*config.Spec, error) {
-	h.mu.Lock()
-	defer h.mu.Unlock()
+func (e *Endpoint) parse(v *sagastore.Version) (*config.Spec, error) {
+	e.mu.Lock()
+	defer e.mu.Unlock()
 	key := versionKey{v.Name, v.Version}
-	if s := h.specs[key]; s != nil {
+	if s := e.specs[key]; s != nil {
 		return s, nil
 	}
 	s, err := ParseVersion(v)
 	if err != nil {
 		return nil, err
 	}
-	h.specs[key] = s
+	e.specs[key] = s
 	return s, nil
 }
 

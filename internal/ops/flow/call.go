@@ -35,7 +35,7 @@ type attempt struct {
 }
 
 // newEndpoint returns an endpoint whose requests the player answers. It cannot read the environment or any file.
-func (p *player) newEndpoint(d *Destination) (*endpoint.HTTP, error) {
+func (p *player) newEndpoint(d *Destination) (*endpoint.Endpoint, error) {
 	env := func(name string) (string, bool) {
 		value, ok := map[string]string{keyring.Env: encryptionKey}[name]
 		return value, ok

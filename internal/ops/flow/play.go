@@ -111,7 +111,7 @@ type player struct {
 	*Engine
 	flow      *config.Flow
 	key       sagastore.Key
-	endpoints map[string]*endpoint.HTTP
+	endpoints map[string]*endpoint.Endpoint
 	script    script
 
 	// step is the index of the current step, and calls lists the calls of all steps so far.
@@ -135,7 +135,7 @@ type queue struct {
 
 func (e *Engine) newPlayer(f *config.Flow) (*player, error) {
 	key := sagastore.Key{Type: e.project.sourceOf(f).Aggregate, ID: cmp.Or(f.AggregateID, dryrun.AggregateID)}
-	p := &player{Engine: e, flow: f, key: key, endpoints: map[string]*endpoint.HTTP{}, dueIn: map[queue]time.Duration{}}
+	p := &player{Engine: e, flow: f, key: key, endpoints: map[string]*endpoint.Endpoint{}, dueIn: map[queue]time.Duration{}}
 	p.sagas = map[int]saga.ID{}
 	p.script.aliases.values = map[string]string{}
 	p.script.ownIDs = map[stepID]*strings.Replacer{}
