@@ -85,7 +85,7 @@ func New(cfg Config) (*Compensator, error) {
 		return nil, err
 	}
 	c := &Compensator{cfg: cfg.withDefaults()}
-	c.destinations = destinations.New(destinations.Config{Env: cfg.Env, Versions: cfg.Store.Registry, Run: c.undo})
+	c.destinations = destinations.New(destinations.Config{Env: cfg.Env, Versions: cfg.Store.Definitions, Run: c.undo})
 	signals, err := c.newSignalReader()
 	if err != nil {
 		return nil, err

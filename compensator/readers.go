@@ -54,7 +54,7 @@ func (c *Compensator) newSignalReader() (*groupconsumer.Consumer, error) {
 func (c *Compensator) runCancelReaders(ctx context.Context) {
 	var readers sync.WaitGroup
 	defer readers.Wait()
-	for set := range c.cfg.Store.Registry.SourceFollower().Follow(ctx) {
+	for set := range c.cfg.Store.Definitions.SourceFollower().Follow(ctx) {
 		c.followSources(ctx, set, &readers)
 	}
 }
@@ -117,7 +117,7 @@ func (c *Compensator) setError(r *cancelReader, err error) {
 // cancels, and stores the events that no file mentions as dead letters. If a pivot may decide a cancel, it
 // also starts the sagas of the events that precede it.
 func (c *Compensator) readCancels(ctx context.Context, r *cancelReader, source *sources.Version) error {
-	set, err := c.cfg.Store.Registry.Sources(ctx)
+	set, err := c.cfg.Store.Definitions.Sources(ctx)
 	if err != nil {
 		return err
 	}
@@ -146,18 +146,18 @@ func (c *Compensator) readCancels(ctx context.Context, r *cancelReader, source *
 	var reader *groupconsumer.Consumer
 	undecoded := inbox.NewMapping(ns, source.Spec, nil)
 	cfg.Skip = func(r *kgo.Record) bool {
-		if mapping.MayCancel(r) || c.cfg.Store.Registry.SpansEvents(source.Aggregate) {
+		if mapping.MayCancel(r) || c.cfg.Store.Definitions.SpansEvents(source.Aggregate) {
 			return false
 		}
 		label, err := undecoded.Label(ctx, r)
 		if err != nil {
 			return false
 		}
-		return label == nil || !c.cfg.Store.Registry.IsUnmentioned(source.Aggregate, label, reader.TopicID(r.Topic))
+		return label == nil || !c.cfg.Store.Definitions.IsUnmentioned(source.Aggregate, label, reader.TopicID(r.Topic))
 	}
 	cfg.Handle = func(ctx context.Context, ids map[string][16]byte, records []*kgo.Record) error {
 		read := mapping.Cancels
-		if c.cfg.Store.Registry.SpansEvents(source.Aggregate) {
+		if c.cfg.Store.Definitions.SpansEvents(source.Aggregate) {
 			read = mapping.LabeledRecords
 		}
 		list, err := read(ctx, records)

@@ -21,7 +21,7 @@ func TestCompensator_ReadsCancelsOfEverySource(t *testing.T) {
 	t.Parallel()
 	b := setup(t)
 	b.rejected(1)
-	_, err := b.store.Registry.RemoveSource(t.Context(), "order")
+	_, err := b.store.Definitions.RemoveSource(t.Context(), "order")
 	require.NoError(t, err)
 	_, err = b.kafka.Admin.DeleteTopic(t.Context(), testkit.TopicOrder)
 	require.NoError(t, err)
@@ -38,7 +38,7 @@ created_by: Placed
 canceled_by: Canceled
 cancel_reason: $.why`))
 		require.NoError(t, err)
-		_, err = b.store.Registry.RegisterSource(t.Context(), spec)
+		_, err = b.store.Definitions.RegisterSource(t.Context(), spec)
 		require.NoError(t, err)
 	}
 	write := func(topic, aggregate, eventType string) {
@@ -108,7 +108,7 @@ func TestCompensator_DeletesRestoredDeadLettersOfIgnoredEvents(t *testing.T) {
 	require.NoError(t, err)
 	spec, err := sources.Parse("booking.yaml", []byte("{aggregate: booking, topic: hotel, ignore: Noise, fields: {id: $.id, type: $.type}}"))
 	require.NoError(t, err)
-	_, err = b.store.Registry.RegisterSource(t.Context(), spec)
+	_, err = b.store.Definitions.RegisterSource(t.Context(), spec)
 	require.NoError(t, err)
 	_, err = b.pool.Exec(t.Context(), `INSERT INTO ebb.dead_letters
 			(topic, partition, record_offset, reason, headers, code, source, event_type)

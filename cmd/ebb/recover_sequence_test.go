@@ -57,7 +57,7 @@ func TestRecover_ReplacesLostSchemas(t *testing.T) {
 	testkit.Slow(t)
 	t.Parallel()
 	r := newRecoveryFixture(t)
-	registry, err := kafkaserver.StartRegistry(kafkaserver.RegistryConfig{Path: t.TempDir() + "/registry.jsonl"})
+	registry, err := kafkaserver.StartSchemaRegistry(kafkaserver.SchemaRegistryConfig{Path: t.TempDir() + "/registry.jsonl"})
 	require.NoError(t, err)
 	t.Cleanup(func() { _ = registry.Close() })
 	r.args[len(r.args)-1] = registry.URL()

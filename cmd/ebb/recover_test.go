@@ -26,7 +26,7 @@ func newRecoveryFixture(t *testing.T) *recoveryFixture {
 	dsn := testkit.DB(t)
 	slot := testkit.Name(t, "slot")
 	brokers := testkit.Kafka(t, nil)
-	registry, err := kafkaserver.StartRegistry(kafkaserver.RegistryConfig{Path: t.TempDir() + "/registry.jsonl"})
+	registry, err := kafkaserver.StartSchemaRegistry(kafkaserver.SchemaRegistryConfig{Path: t.TempDir() + "/registry.jsonl"})
 	require.NoError(t, err)
 	t.Cleanup(func() { _ = registry.Close() })
 	r := &recoveryFixture{

@@ -30,7 +30,7 @@ func (c *compensatorCmd) Run(e *env) error {
 	svc := e.service(heartbeat.Compensator, c.connFlags, c.serverFlags)
 	return svc.Run(e.ctx, 8, func(g *lifecycle.Group, ops *lifecycle.Ops, s *service.Session) error {
 		p := host.NewProcess(g, s, worker.ProcessConfig{
-			Worker: process.WorkerName(), Grace: c.Grace, Metrics: worker.NewMetrics(ops.Registry),
+			Worker: process.WorkerName(), Grace: c.Grace, Metrics: worker.NewMetrics(ops.Metrics),
 			MemoryBudget: c.MemoryBudget.bytes(),
 		})
 		return services.AddCompensator(g, ops, s, p, services.Lookup())

@@ -128,7 +128,7 @@ func TestCommands_ListAmbiguousID(t *testing.T) {
 	for i, name := range []string{"booking", "invoice"} {
 		spec, err := sources.Parse("source.yaml", []byte("{aggregate: "+name+", topic: "+name+", created_by: opened}"))
 		require.NoError(t, err)
-		_, err = store.Registry.RegisterSource(t.Context(), spec)
+		_, err = store.Definitions.RegisterSource(t.Context(), spec)
 		require.NoError(t, err)
 		_, err = storetest.Add(t.Context(), store, []sagastore.Destination{{
 			Name: name, Hash: name, Source: []byte(name), Aggregate: name, EventTypes: []string{"opened"}, Rules: saga.Rules{MaxAttempts: 1},

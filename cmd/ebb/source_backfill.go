@@ -126,7 +126,7 @@ func (c *sourceBackfillCmd) readQuestion(e *env, s *service.Session) (plan backf
 	if !slices.Contains(set.Names(), c.Name) {
 		return plan, fmt.Errorf("%w: %s; see `ebb source list`", sagastore.ErrNoSource, c.Name)
 	}
-	versions, err := s.Store.Registry.Versions(e.ctx)
+	versions, err := s.Store.Definitions.Versions(e.ctx)
 	if err != nil {
 		return plan, err
 	}

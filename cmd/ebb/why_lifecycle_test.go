@@ -81,7 +81,7 @@ func TestWhy_RepeatedCreates(t *testing.T) {
 	uniqueBy := func(rule string) {
 		spec, err := sources.Parse("order.yaml", []byte(testkit.OrderSourceFile+"unique_by: { OrderCreated: "+rule+" }"))
 		require.NoError(t, err)
-		_, err = c.store.Registry.RegisterSource(t.Context(), spec)
+		_, err = c.store.Definitions.RegisterSource(t.Context(), spec)
 		require.NoError(t, err)
 	}
 	uniqueBy("$.shopRef")

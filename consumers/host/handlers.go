@@ -65,7 +65,7 @@ func (h *host) abandonAfter(grace time.Duration) <-chan struct{} {
 }
 
 func (h *host) warnIfUnfit(ctx context.Context) {
-	versions, err := h.session.Store.Registry.Versions(ctx)
+	versions, err := h.session.Store.Definitions.Versions(ctx)
 	if err != nil { // the readiness check tries again
 		return
 	}
@@ -75,7 +75,7 @@ func (h *host) warnIfUnfit(ctx context.Context) {
 }
 
 func (h *host) checkRegistered(ctx context.Context) error {
-	versions, err := h.session.Store.Registry.Versions(ctx)
+	versions, err := h.session.Store.Definitions.Versions(ctx)
 	if err != nil {
 		return err
 	}
@@ -114,7 +114,7 @@ func (h *host) handlerFor(ctx context.Context, d destinations.Destination) (*goc
 	if !d.File.Handler || h.Handlers == nil {
 		return nil, nil
 	}
-	versions, err := h.session.Store.Registry.Versions(ctx)
+	versions, err := h.session.Store.Definitions.Versions(ctx)
 	if err != nil {
 		return nil, err
 	}

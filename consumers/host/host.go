@@ -47,7 +47,7 @@ func Run(ctx context.Context, svc service.Service, cfg Config) error {
 	cfg.Grace = svc.Grace
 	return svc.Run(ctx, 8, func(g *lifecycle.Group, ops *lifecycle.Ops, s *service.Session) error {
 		p := NewProcess(g, s, worker.ProcessConfig{
-			Worker: cfg.Worker, Batch: cfg.Batch, Grace: svc.Grace, Metrics: worker.NewMetrics(ops.Registry), MemoryBudget: cfg.MemoryBudget,
+			Worker: cfg.Worker, Batch: cfg.Batch, Grace: svc.Grace, Metrics: worker.NewMetrics(ops.Metrics), MemoryBudget: cfg.MemoryBudget,
 		})
 		return Add(g, ops, s, p, cfg)
 	})
@@ -56,7 +56,7 @@ func Run(ctx context.Context, svc service.Service, cfg Config) error {
 // Add adds the consumers to an existing service. It fails if a handler's call from an earlier session still runs.
 func Add(g *lifecycle.Group, ops *lifecycle.Ops, s *service.Session, p *worker.Process, cfg Config) error {
 	h := &host{Config: cfg, session: s, process: p, ops: ops}
-	runner := destinations.New(destinations.Config{Env: s.Env, Versions: s.Store.Registry, Only: cfg.Only, Run: h.consume})
+	runner := destinations.New(destinations.Config{Env: s.Env, Versions: s.Store.Definitions, Only: cfg.Only, Run: h.consume})
 	ops.Check(destinations.ReadinessCheck, func(context.Context) error { return runner.Err() })
 	if cfg.Handlers != nil {
 		if err := h.addHandlers(g); err != nil {
@@ -64,7 +64,7 @@ func Add(g *lifecycle.Group, ops *lifecycle.Ops, s *service.Session, p *worker.P
 		}
 	}
 	if cfg.ServeHTTP {
-		ops.Check("destination settings", ResolveCheck(s.Store.Registry, cfg.Lookup, cfg.Only))
+		ops.Check("destination settings", ResolveCheck(s.Store.Definitions, cfg.Lookup, cfg.Only))
 	}
 	g.Add("consumers", s.Ready(runner.Run))
 	return nil
@@ -163,7 +163,7 @@ func checkEncryptionKey(ctx context.Context, s *service.Session) error {
 	if !s.Keyring.IsZero() {
 		return nil
 	}
-	versions, err := s.Store.Registry.Versions(ctx)
+	versions, err := s.Store.Definitions.Versions(ctx)
 	if err != nil {
 		return err
 	}
@@ -172,9 +172,9 @@ func checkEncryptionKey(ctx context.Context, s *service.Session) error {
 
 // ResolveCheck returns a check that fails while a destination's file has an unresolved reference.
 // Until it resolves, the destination cannot be called and its steps wait.
-func ResolveCheck(registry *sagastore.Registry, from config.Lookup, only string) func(ctx context.Context) error {
+func ResolveCheck(definitions *sagastore.Definitions, from config.Lookup, only string) func(ctx context.Context) error {
 	return func(ctx context.Context) error {
-		versions, err := registry.Versions(ctx)
+		versions, err := definitions.Versions(ctx)
 		for _, file := range destinations.ActiveSpecs(versions) {
 			if _, missing := file.Resolve(from); missing != nil && destinations.Serves(sagastore.Latest(versions), only, file.Name) {
 				err = errors.Join(err, missing)

@@ -62,7 +62,7 @@ func TestConsumer_DecodesOnlySubscribedEvents(t *testing.T) {
 	// Another process subscribes the destination, so the consumer's cached versions are stale.
 	other, err := sagastore.Open(sagastore.Config{Env: testkit.Env(b.pool), Encoder: b.kafka.Codec})
 	require.NoError(t, err)
-	first, err := other.Registry.VersionOf(t.Context(), destination, 1)
+	first, err := other.Definitions.VersionOf(t.Context(), destination, 1)
 	require.NoError(t, err)
 	next := first.Destination
 	next.Hash = "v2"

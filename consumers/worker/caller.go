@@ -87,7 +87,7 @@ var errShutdown = errors.New("shutting down")
 func (c *caller) run(ctx context.Context, read func(context.Context) error) error {
 	// Require only version 1, because a removed destination still finishes and undoes its existing
 	// steps.
-	if _, err := c.cfg.Store.Registry.VersionOf(ctx, c.dest.Name, 1); err != nil {
+	if _, err := c.cfg.Store.Definitions.VersionOf(ctx, c.dest.Name, 1); err != nil {
 		return fmt.Errorf("destination %s: %w", c.dest.Name, err)
 	}
 	grace := cmp.Or(c.cfg.Grace, c.dest.lease())

@@ -24,7 +24,7 @@ func (c *Consumer) mustCatchUp(ctx context.Context) bool {
 		return false
 	}
 	store := c.calls.cfg.Store
-	set, err := store.Registry.Sources(ctx)
+	set, err := store.Definitions.Sources(ctx)
 	if err != nil {
 		return true
 	}

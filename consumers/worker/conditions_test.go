@@ -25,7 +25,7 @@ func TestConsumer_AsksBeforeANewConditionSkipsAWaitingCall(t *testing.T) {
 	b.createOrders(1, 1)
 	awaitStep("state = 'READY'")
 
-	first, err := b.store.Registry.VersionOf(ctx, destination, 1)
+	first, err := b.store.Definitions.VersionOf(ctx, destination, 1)
 	require.NoError(t, err)
 	changed := first.Destination
 	changed.Hash = "v2"

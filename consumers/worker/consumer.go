@@ -67,7 +67,7 @@ func NewConsumer(cfg ConsumerConfig) (*Consumer, error) {
 func (c *Consumer) newReader(source *sources.Version) (*groupconsumer.Consumer, error) {
 	return groupconsumer.New(groupconsumer.Config{
 		Env: c.env, Group: c.group,
-		Groups:  c.calls.cfg.Store.Registry.DestinationCount(),
+		Groups:  c.calls.cfg.Store.Definitions.DestinationCount(),
 		Topics:  []string{source.Topic(c.env.Namespace)},
 		Offsets: c.storedOffsets, Since: c.addedAt, MaxStartOffset: c.addedOffset, Ready: c.ready, Budget: c.cfg.Process.Budget(),
 		Losses: inbox.Losses{Store: c.calls.cfg.Store, Group: c.group},

@@ -250,7 +250,7 @@ func (b *fixture) register(file string) {
 	b.t.Helper()
 	spec, err := sources.Parse("source.yaml", []byte(file))
 	require.NoError(b.t, err)
-	_, err = b.store.Registry.RegisterSource(b.t.Context(), spec)
+	_, err = b.store.Definitions.RegisterSource(b.t.Context(), spec)
 	require.NoError(b.t, err)
 }
 

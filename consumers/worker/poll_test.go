@@ -67,7 +67,7 @@ func TestProcess_IdleDestinationsCostNoStatements(t *testing.T) {
 	set := b.settings()
 	set.Store, err = sagastore.Open(sagastore.Config{Env: testkit.Env(pool), Encoder: b.kafka.Codec})
 	require.NoError(t, err)
-	first, err := b.store.Registry.VersionOf(t.Context(), destination, 1)
+	first, err := b.store.Definitions.VersionOf(t.Context(), destination, 1)
 	require.NoError(t, err)
 	files := make([]sagastore.Destination, destinations)
 	for i := range files {

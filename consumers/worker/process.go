@@ -133,7 +133,7 @@ func (p *Process) peersOf(aggregate string) *peerGroup {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if p.peers[aggregate] == nil {
-		p.peers[aggregate] = newPeerGroup(p.cfg.Store.Registry)
+		p.peers[aggregate] = newPeerGroup(p.cfg.Store.Definitions)
 		p.peers[aggregate].catchUpDeadline = time.Now().Add(p.cfg.MaxCatchUp)
 	}
 	return p.peers[aggregate]

@@ -21,7 +21,7 @@ func (c *Consumer) storedOffsets(ctx context.Context) (map[topics.TopicPartition
 
 // addedAt returns the time the destination was first registered. It receives events from then on.
 func (c *Consumer) addedAt(ctx context.Context) (time.Time, error) {
-	v, err := c.calls.cfg.Store.Registry.VersionOf(ctx, c.calls.dest.Name, 1)
+	v, err := c.calls.cfg.Store.Definitions.VersionOf(ctx, c.calls.dest.Name, 1)
 	if err != nil {
 		return time.Time{}, err
 	}
@@ -31,7 +31,7 @@ func (c *Consumer) addedAt(ctx context.Context) (time.Time, error) {
 // addedOffset returns a partition's end offset at the time the destination was added, or 0 if that
 // is unknown.
 func (c *Consumer) addedOffset(ctx context.Context, topicID [16]byte, partition int32) (int64, error) {
-	v, err := c.calls.cfg.Store.Registry.VersionOf(ctx, c.calls.dest.Name, 1)
+	v, err := c.calls.cfg.Store.Definitions.VersionOf(ctx, c.calls.dest.Name, 1)
 	if err != nil {
 		return 0, err
 	}
@@ -77,7 +77,7 @@ func (c *Consumer) ready(ctx context.Context, caughtUp bool) error {
 	c.peers.setPolling(name, false)
 	defer c.peers.setPolling(name, true)
 	if caughtUp {
-		c.peers.rest(ctx, name, restFor(c.calls.cfg.Store.Registry.DestinationCount()))
+		c.peers.rest(ctx, name, restFor(c.calls.cfg.Store.Definitions.DestinationCount()))
 	}
 	c.peers.setWatching(name, false)
 	err := c.awaitCapacity(ctx)
@@ -126,7 +126,7 @@ func (c *Consumer) handleRecords(ctx context.Context, source *sources.Version, i
 	name := c.calls.dest.Name
 	poll := sagastore.Poll{Reader: sagastore.Reader{Name: c.group, Destination: name, TopicIDs: ids}, Source: source}
 	needed := c.peers.omitStored(&poll, records)
-	needsBody := func(e *sagastore.Event) bool { return c.calls.cfg.Store.Registry.NeedsBody(name, e) }
+	needsBody := func(e *sagastore.Event) bool { return c.calls.cfg.Store.Definitions.NeedsBody(name, e) }
 	err := c.storeRecords(ctx, poll, needed, needsBody)
 	if errors.Is(err, sagastore.ErrBodyOmitted) { // the subscriptions have just changed
 		return c.storeRecords(ctx, sagastore.Poll{Reader: poll.Reader, Source: source}, records, nil)

@@ -39,11 +39,11 @@ func (c *Consumer) awaitUnroutedEvents(ctx context.Context) {
 // crash it starts over.
 func (c *Consumer) storeUnroutedEvents(ctx context.Context) error {
 	store := c.calls.cfg.Store
-	versions, err := store.Registry.Versions(ctx)
+	versions, err := store.Definitions.Versions(ctx)
 	if err != nil {
 		return err
 	}
-	first, err := store.Registry.VersionOf(ctx, c.calls.dest.Name, 1)
+	first, err := store.Definitions.VersionOf(ctx, c.calls.dest.Name, 1)
 	if err != nil {
 		return err
 	}

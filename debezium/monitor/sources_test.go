@@ -64,7 +64,7 @@ func newSourcesFixture(t *testing.T) *sourcesFixture {
 		exec(t, env.Pool, cdc.CreatePublicationSQL(stream.Publication, stream.Table))
 		_, err = cdc.StartSource(t.Context(), env.Pool, spec, env.DSN, env.Slot)
 		require.NoError(t, err)
-		_, err = store.Registry.RegisterSource(t.Context(), spec)
+		_, err = store.Definitions.RegisterSource(t.Context(), spec)
 		require.NoError(t, err)
 		set = append(set, &sources.Version{Spec: spec, Number: 1})
 		cfg, err := connector.Settings{Slot: f.cfg.Slot}.ForSource(cdc.Layout{Spec: spec})

@@ -128,7 +128,7 @@ func (c *Console) aggregatePage(r *http.Request) (v aggregateView, err error) {
 	deciding := *explain.DecidingSaga(all)
 	v.Step = explain.DecidingStep(deciding)
 	v.changeUndone = deciding.State == saga.Compensated
-	v.Labels, err = inspect.LabelsOf(ctx, c.Store.Registry)
+	v.Labels, err = inspect.LabelsOf(ctx, c.Store.Definitions)
 	if err != nil {
 		return v, err
 	}

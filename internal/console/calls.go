@@ -54,7 +54,7 @@ func (c *Console) recentCalls(r *http.Request) (callsView, error) {
 	if err := inspect.CheckDestination(r.Context(), c.Store, v.destination); err != nil {
 		return v, err
 	}
-	labels, err := inspect.LabelsOf(r.Context(), c.Store.Registry)
+	labels, err := inspect.LabelsOf(r.Context(), c.Store.Definitions)
 	if err != nil {
 		return v, err
 	}

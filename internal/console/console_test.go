@@ -72,7 +72,7 @@ func (b fixture) registerSource(name, keys string) {
 	b.Helper()
 	spec, err := sources.Parse(name+".yaml", fmt.Appendf(nil, "aggregate: %s\ntopic: %[1]s.events\n%s", name, keys))
 	require.NoError(b, err)
-	_, err = b.sagas.Registry.RegisterSource(b.Context(), spec)
+	_, err = b.sagas.Definitions.RegisterSource(b.Context(), spec)
 	require.NoError(b, err)
 }
 

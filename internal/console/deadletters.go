@@ -75,7 +75,7 @@ func (c *Console) deadLettersOf(r *http.Request, filter inspect.DeadLetterFilter
 	if err != nil {
 		return v, err
 	}
-	redacts, err := inspect.Redacts(r.Context(), c.Store.Registry)
+	redacts, err := inspect.Redacts(r.Context(), c.Store.Definitions)
 	if redacts {
 		for i := range v.Latest {
 			v.Latest[i].Size = 0
@@ -130,7 +130,7 @@ func (c *Console) deadLetter(r *http.Request) (v deadLetterView, err error) {
 	if err != nil {
 		return v, err
 	}
-	v.Withheld, err = inspect.Redacts(r.Context(), c.Store.Registry)
+	v.Withheld, err = inspect.Redacts(r.Context(), c.Store.Definitions)
 	if v.Withheld {
 		v.Size = 0
 		v.Value = nil

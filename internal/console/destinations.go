@@ -121,7 +121,7 @@ func findingsAbout(destination string, all []inspect.Finding) (about []inspect.F
 }
 
 func (c *Console) destinations(r *http.Request) ([]destinationView, error) {
-	versions, err := c.Store.Registry.Versions(r.Context())
+	versions, err := c.Store.Definitions.Versions(r.Context())
 	if err != nil {
 		return nil, err
 	}
@@ -166,7 +166,7 @@ type versionView struct {
 
 func (c *Console) destination(r *http.Request) (v fileView, err error) {
 	name := r.PathValue("name")
-	versions, err := c.Store.Registry.Versions(r.Context())
+	versions, err := c.Store.Definitions.Versions(r.Context())
 	if err != nil {
 		return v, err
 	}
@@ -242,7 +242,7 @@ func (c *Console) changeDestination(r *http.Request, in destinationInput, by sag
 	if in.For != "" && action != "pause" {
 		return actionResult{}, invalidField("for", "only a pause has a duration", errors.New(`"for" applies only to pause`))
 	}
-	_, err := c.Store.Registry.VersionOf(r.Context(), name, 1)
+	_, err := c.Store.Definitions.VersionOf(r.Context(), name, 1)
 	if err != nil {
 		return actionResult{}, err
 	}

@@ -95,10 +95,10 @@ func summariesByKey(orders []inspect.Summary) map[sagastore.Key]inspect.Summary 
 
 // filterChoices returns the sorted names of the sources and destinations.
 func (c *Console) filterChoices(r *http.Request) (sources, destinations []string, err error) {
-	versions, err := c.Store.Registry.Versions(r.Context())
+	versions, err := c.Store.Definitions.Versions(r.Context())
 	if err != nil {
 		return nil, nil, err
 	}
-	sources, err = inspect.AggregateTypes(r.Context(), c.Store.Registry)
+	sources, err = inspect.AggregateTypes(r.Context(), c.Store.Definitions)
 	return sources, slices.Sorted(maps.Keys(sagastore.Latest(versions))), err
 }

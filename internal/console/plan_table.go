@@ -50,7 +50,7 @@ type planRow struct {
 // newPlanTable returns the table of a plan. leftOut are orders that the user selected, but that the plan
 // does not mention.
 func (c *Console) newPlanTable(ctx context.Context, plan bulk.Plan, leftOut ...inspect.Summary) (planTable, error) {
-	labels, err := inspect.LabelsOf(ctx, c.Store.Registry)
+	labels, err := inspect.LabelsOf(ctx, c.Store.Definitions)
 	if err != nil {
 		return planTable{}, err
 	}

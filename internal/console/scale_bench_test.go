@@ -157,7 +157,7 @@ func openBookings(b *testing.B, pool *pgxpool.Pool) inspect.StatusConfig {
 	require.NoError(b, err)
 	spec, err := sources.Parse("booking.yaml", []byte("aggregate: booking\ntopic: "+bookingTopic+"\n"+guestFacts))
 	require.NoError(b, err)
-	_, err = sagas.Registry.RegisterSource(b.Context(), spec)
+	_, err = sagas.Definitions.RegisterSource(b.Context(), spec)
 	require.NoError(b, err)
 	return inspect.StatusConfig{Env: testkit.Env(pool), Store: sagas}
 }

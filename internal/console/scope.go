@@ -19,14 +19,14 @@ type scope struct {
 
 // readScope returns the scope of the given aggregate types, or of all sources if none is known.
 func (c *Console) readScope(ctx context.Context, types ...string) (s scope, err error) {
-	s.files, err = c.Store.Registry.Sources(ctx)
+	s.files, err = c.Store.Definitions.Sources(ctx)
 	if err != nil {
 		return s, err
 	}
 	s.types = slices.Compact(slices.Sorted(slices.Values(types)))
 	s.types = slices.DeleteFunc(s.types, func(t string) bool { return t == "" })
 	if len(s.types) == 0 {
-		s.types, err = inspect.AggregateTypes(ctx, c.Store.Registry)
+		s.types, err = inspect.AggregateTypes(ctx, c.Store.Definitions)
 	}
 	return s, err
 }

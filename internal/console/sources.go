@@ -40,7 +40,7 @@ func (c *Console) sourcesPage(r *http.Request) (v sourcesView, err error) {
 	if err != nil {
 		return v, err
 	}
-	versions, err := c.Store.Registry.Versions(r.Context())
+	versions, err := c.Store.Definitions.Versions(r.Context())
 	if err != nil {
 		return v, err
 	}

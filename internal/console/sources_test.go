@@ -235,7 +235,7 @@ func TestSourcesPage(t *testing.T) {
 	require.NoError(t, os.WriteFile(dsn, []byte("postgres://u:hunter2@/db?host="+t.TempDir()), 0o600))
 	spec, err := sources.Parse("trip.yaml", []byte("aggregate: trip\noutbox: {table: public.trips, database: '${file:"+dsn+"}'}"))
 	require.NoError(t, err)
-	_, err = b.sagas.Registry.RegisterSource(t.Context(), spec)
+	_, err = b.sagas.Definitions.RegisterSource(t.Context(), spec)
 	require.NoError(t, err)
 	b.addSource("booking", guestFacts)
 	for _, source := range []string{"booking", "removed"} {

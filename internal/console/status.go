@@ -74,7 +74,7 @@ func (c *Console) statusPage(r *http.Request) (v statusView, err error) {
 	if err != nil {
 		return v, err
 	}
-	versions, err := c.Store.Registry.Versions(r.Context())
+	versions, err := c.Store.Definitions.Versions(r.Context())
 	if err != nil {
 		return v, err
 	}

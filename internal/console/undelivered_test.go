@@ -18,7 +18,7 @@ import (
 // addDeadLetter stores a record of a source's topic as a dead letter, and returns the ID.
 func (b fixture) addDeadLetter(source, key, eventType, value string) (id int64) {
 	b.Helper()
-	set, err := b.sagas.Registry.Sources(b.Context())
+	set, err := b.sagas.Definitions.Sources(b.Context())
 	require.NoError(b, err)
 	headers, err := json.Marshal([][2][]byte{{[]byte(schemas.HeaderEventType), []byte(eventType)}})
 	require.NoError(b, err)
@@ -71,7 +71,7 @@ func TestUndelivered_FindsTheOrderByTheMappedKey(t *testing.T) {
 	b.addSource("trip", guestFacts+"fields: {key: $.trip}\n")
 	b.consume("trip/7", 1, `{}`, saga.OutcomeSucceeded)
 	b.consume("trip/8", 1, `{}`, saga.OutcomeSucceeded)
-	set, err := b.sagas.Registry.Sources(t.Context())
+	set, err := b.sagas.Definitions.Sources(t.Context())
 	require.NoError(t, err)
 	source := set.Get("trip")
 	topic := source.Topic(b.console.Namespace)

@@ -46,7 +46,7 @@ func (b Backlog) Collect(ch chan<- prometheus.Metric) {
 	gauge := func(desc *prometheus.Desc, v float64, labels ...string) {
 		ch <- prometheus.MustNewConstMetric(desc, prometheus.GaugeValue, v, labels...)
 	}
-	versions, err := b.Store.Registry.Versions(ctx)
+	versions, err := b.Store.Definitions.Versions(ctx)
 	if err != nil {
 		return
 	}

@@ -68,7 +68,7 @@ type Entry struct {
 	Action sagastore.ChangeAction
 	// Version is the latest registered version, or zero if there is none.
 	Version int
-	// Next is the version to pass to [sagastore.Registry.Register]. It is nil if Action is Unchanged.
+	// Next is the version to pass to [sagastore.Definitions.Register]. It is nil if Action is Unchanged.
 	Next *sagastore.Version
 	// IsReplacement reports whether Next may take over the work of a destination that the plan removes or moves.
 	IsReplacement bool

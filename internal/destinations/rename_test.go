@@ -46,9 +46,9 @@ func TestRename_CarriesLineagePauseAndHold(t *testing.T) {
 					Files: append(set, destinationFile("mail", "/mail")), Registered: versions, Sources: activeSources("order"), Prune: true,
 				})
 				require.NoError(t, refusals(plan))
-				_, err := store.Registry.Register(ctx, next(plan))
+				_, err := store.Definitions.Register(ctx, next(plan))
 				require.NoError(t, err)
-				versions, err = store.Registry.Versions(ctx)
+				versions, err = store.Definitions.Versions(ctx)
 				require.NoError(t, err)
 			}
 			register(files{pay})

@@ -97,7 +97,7 @@ func (b *bundle) source(aggregate string, to *receiver) {
 	}
 	spec, err := sources.Parse(aggregate+".yaml", []byte(text))
 	require.NoError(b, err)
-	_, err = b.store.Registry.RegisterSource(b.Context(), spec)
+	_, err = b.store.Definitions.RegisterSource(b.Context(), spec)
 	require.NoError(b, err)
 }
 
@@ -194,7 +194,7 @@ func (b *bundle) run() *outcomes.Runner {
 // start runs the webhooks until stop is called or the test ends.
 func (b *bundle) start() (r *outcomes.Runner, stop func()) {
 	r = outcomes.NewRunner(outcomes.Config{
-		Env: testkit.Env(b.pool, b.stream.Brokers...), Store: b.store, Decoder: b.stream.Codec, Registry: prometheus.NewRegistry(),
+		Env: testkit.Env(b.pool, b.stream.Brokers...), Store: b.store, Decoder: b.stream.Codec, Registerer: prometheus.NewRegistry(),
 		Lookup: config.Lookup{Env: func(name string) (string, bool) { return map[string]string{"SECRET": secret}[name], name == "SECRET" }},
 	})
 	ctx, cancel := context.WithCancel(b.Context())

@@ -196,7 +196,7 @@ func TestWebhook_LeavesBacklogInKafkaWhileUnreachable(t *testing.T) {
 	require.ErrorContains(t, runner.Err(), "outcomes of source booking are delayed")
 	require.NotContains(t, runner.Err().Error(), "ride")
 	b.awaitDeadLetters(0)
-	lag, err := health.ReadLag(t.Context(), testkit.Env(b.pool), b.store.Registry, b.stream.Client)
+	lag, err := health.ReadLag(t.Context(), testkit.Env(b.pool), b.store.Definitions, b.stream.Client)
 	require.NoError(t, err)
 	require.True(t, slices.ContainsFunc(lag.Lags, func(l health.Lag) bool { return l.Group == "ebb.outcomes.booking" }))
 }
@@ -344,7 +344,7 @@ func (b *bundle) completeAfterRemoval(to *receiver) {
 	b.source("booking", to)
 	b.destination("pay", "booking", "")
 	b.place("booking", "late")
-	_, err := b.store.Registry.RemoveSource(b.Context(), "booking")
+	_, err := b.store.Definitions.RemoveSource(b.Context(), "booking")
 	require.NoError(b, err)
 	b.respond("pay", saga.Do, saga.OutcomeSucceeded, 200, "{}")
 	b.relay()

@@ -23,14 +23,14 @@ type Decoder interface {
 	DecodeMessage(ctx context.Context, value []byte) (schemas.Event, error)
 }
 
-// Config configures a Runner. All fields except Registry are required.
+// Config configures a Runner. All fields except Registerer are required.
 type Config struct {
 	process.Env
 	Store   *sagastore.Store
 	Decoder Decoder
 	// Lookup resolves addresses and credentials, and EBB_ALLOW_PRIVATE.
-	Lookup   config.Lookup
-	Registry prometheus.Registerer
+	Lookup     config.Lookup
+	Registerer prometheus.Registerer
 }
 
 // Runner delivers the outcomes of every source that has a webhook. Create it with NewRunner.
@@ -44,7 +44,7 @@ type Runner struct {
 
 // NewRunner returns a Runner. It does not connect.
 func NewRunner(cfg Config) *Runner {
-	return &Runner{cfg: cfg, webhooks: map[string]*webhook{}, deliveries: promauto.With(cfg.Registry).NewCounterVec(prometheus.CounterOpts{
+	return &Runner{cfg: cfg, webhooks: map[string]*webhook{}, deliveries: promauto.With(cfg.Registerer).NewCounterVec(prometheus.CounterOpts{
 		Name: "ebb_outcome_deliveries_total", Help: "Attempts to deliver an outcome, by result: delivered, failed, rejected or expired.",
 	}, []string{"source", "result"})}
 }
@@ -53,7 +53,7 @@ func NewRunner(cfg Config) *Runner {
 func (r *Runner) Run(ctx context.Context) error {
 	var running sync.WaitGroup
 	defer running.Wait()
-	for set := range r.cfg.Store.Registry.SourceFollower().Follow(ctx) {
+	for set := range r.cfg.Store.Definitions.SourceFollower().Follow(ctx) {
 		r.update(ctx, set, &running)
 	}
 	return nil

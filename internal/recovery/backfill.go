@@ -39,7 +39,7 @@ func (c Config) checkBackfillDestinations(ctx context.Context) error {
 	if len(c.Stream.Backfill) == 0 {
 		return nil
 	}
-	versions, err := c.Store.Registry.Versions(ctx)
+	versions, err := c.Store.Definitions.Versions(ctx)
 	if err != nil {
 		return err
 	}

@@ -26,7 +26,7 @@ func divertedSource(t *testing.T, outbox string) (Config, *sources.Spec) {
 	require.NoError(t, err)
 	_, err = cdc.StartSource(ctx, b.pool, spec, env.DSN, env.Slot)
 	require.NoError(t, err)
-	_, err = b.store.Registry.RegisterSource(ctx, spec)
+	_, err = b.store.Definitions.RegisterSource(ctx, spec)
 	require.NoError(t, err)
 	_, err = b.pool.Exec(ctx, `CREATE TABLE public.recent () INHERITS (public.log);
 		CREATE RULE route AS ON INSERT TO public.log DO INSTEAD INSERT INTO public.recent VALUES (NEW.*)`)

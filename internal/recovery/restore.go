@@ -35,11 +35,11 @@ type sourceTopic struct {
 
 // sourceTopics returns the topics that exist and have readers.
 func (r *Recovery) sourceTopics(ctx context.Context) ([]sourceTopic, error) {
-	versions, err := r.cfg.Store.Registry.Versions(ctx)
+	versions, err := r.cfg.Store.Definitions.Versions(ctx)
 	if err != nil {
 		return nil, err
 	}
-	set, err := r.cfg.Store.Registry.Sources(ctx)
+	set, err := r.cfg.Store.Definitions.Sources(ctx)
 	if err != nil {
 		return nil, err
 	}

@@ -42,7 +42,7 @@ func (b *testBundle) perform(action string) error {
 	case "unique":
 		spec, err := sources.Parse("order.yaml", []byte(testkit.OrderSourceFile+"unique_by: { OrderCreated: $ }"))
 		require.NoError(b.t, err)
-		_, err = b.store.Registry.RegisterSource(b.t.Context(), spec)
+		_, err = b.store.Definitions.RegisterSource(b.t.Context(), spec)
 		return err
 	case "repeat":
 		b.addEvent("OrderCreated")

@@ -118,7 +118,7 @@ func (s *shop) applySource(file string) {
 	require.NoError(s.t, err)
 	_, err = cdc.StartSource(s.t.Context(), s.pool, spec, s.server.DSN(s.database), s.env.Slot)
 	require.NoError(s.t, err)
-	_, err = s.store.Registry.RegisterSource(s.t.Context(), spec)
+	_, err = s.store.Definitions.RegisterSource(s.t.Context(), spec)
 	require.NoError(s.t, err)
 	s.file = file
 	s.spec = spec

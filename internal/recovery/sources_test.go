@@ -367,7 +367,7 @@ func TestSource_WithoutATableHasOnlyALossToAccept(t *testing.T) {
 	s := setupLiveShop(t, shopOptions{columns: serialID})
 	spec, err := sources.Parse("trip.yaml", []byte("aggregate: trip\ntopic: trips\n"))
 	require.NoError(t, err)
-	_, err = s.store.Registry.RegisterSource(ctx, spec)
+	_, err = s.store.Definitions.RegisterSource(ctx, spec)
 	require.NoError(t, err)
 	s.subscribe("taxi", "trip", "Booked")
 	require.Contains(t, s.recoverSource("trip", Decisions{}).Notes[0], "it is the external topic trips")

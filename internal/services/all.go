@@ -39,7 +39,7 @@ func AddAll(g *lifecycle.Group, ops *lifecycle.Ops, mux *http.ServeMux, s *servi
 	if err := AddConsole(mux, s, cfg.Gate); err != nil {
 		return err
 	}
-	streams := RelayConfig{Env: s.Env, Follower: s.Store.Registry.SourceFollower(), Guard: s.Guard}
+	streams := RelayConfig{Env: s.Env, Follower: s.Store.Definitions.SourceFollower(), Guard: s.Guard}
 	if err := AddRelay(g, ops, streams); err != nil {
 		return err
 	}
@@ -52,7 +52,7 @@ func AddAll(g *lifecycle.Group, ops *lifecycle.Ops, mux *http.ServeMux, s *servi
 	}
 	p := host.NewProcess(g, s, worker.ProcessConfig{
 		Worker: cfg.Worker, Batch: cfg.Batch, MemoryBudget: cfg.MemoryBudget, Grace: cfg.Service.Grace,
-		Metrics: worker.NewMetrics(ops.Registry),
+		Metrics: worker.NewMetrics(ops.Metrics),
 	})
 	if err := AddCompensator(g, ops, s, p, cfg.Lookup); err != nil {
 		return err

@@ -89,7 +89,7 @@ func (c fileCheck) checkInstallation(ctx context.Context, conn service.Config) e
 }
 
 func (c fileCheck) checkRegistered(ctx context.Context, store *sagastore.Store) error {
-	versions, err := store.Registry.Versions(ctx)
+	versions, err := store.Definitions.Versions(ctx)
 	if err != nil {
 		return err
 	}

@@ -23,8 +23,8 @@ func AddCompensator(g *lifecycle.Group, ops *lifecycle.Ops, s *service.Session, 
 	}
 	ops.Check("undo calls", func(context.Context) error { return c.Err() })
 	ops.Check("cancels", func(context.Context) error { return c.SourcesErr() })
-	ops.Check("destination settings", host.ResolveCheck(s.Store.Registry, lookup, ""))
-	webhooks := outcomes.NewRunner(outcomes.Config{Env: s.Env, Store: s.Store, Decoder: s.Codec, Lookup: lookup, Registry: ops.Registry})
+	ops.Check("destination settings", host.ResolveCheck(s.Store.Definitions, lookup, ""))
+	webhooks := outcomes.NewRunner(outcomes.Config{Env: s.Env, Store: s.Store, Decoder: s.Codec, Lookup: lookup, Registerer: ops.Metrics})
 	ops.Check("outcome webhooks", func(context.Context) error { return webhooks.Err() })
 	g.Add("outcome webhooks", s.Ready(webhooks.Run))
 	g.Add("compensator", s.Ready(c.Run))

@@ -45,7 +45,7 @@ func addHealthChecks(g *lifecycle.Group, ops *lifecycle.Ops, cfg MonitorConfig) 
 	checks.Lossless = new(cfg.Failovers.Lossless())
 	checks.Identity = func(context.Context) error { return cfg.Guard.Verified() }
 	watcher := health.NewWatcher(checks, ops.SetReport)
-	ops.Registry.MustRegister(watcher, destinations.Backlog{Store: cfg.Store})
+	ops.Metrics.MustRegister(watcher, destinations.Backlog{Store: cfg.Store})
 	g.Add("unread records", func(ctx context.Context) error { return inbox.WatchLosses(ctx, cfg.Env, cfg.Store) })
 	ops.Check("first checks", watcher.Ready)
 	g.Add("health checks", func(ctx context.Context) error {

@@ -71,7 +71,7 @@ func AddMonitor(g *lifecycle.Group, ops *lifecycle.Ops, cfg MonitorConfig) error
 func addConnectorWatchers(g *lifecycle.Group, ops *lifecycle.Ops, cfg MonitorConfig) {
 	g.Add("source connectors", func(ctx context.Context) error {
 		return monitor.WatchSources(ctx, monitor.SourcesConfig{
-			Env: cfg.Env, Client: cfg.Connect, Load: cfg.Store.Registry.Sources, Rules: cfg.Rules, Registerer: ops.Registry,
+			Env: cfg.Env, Client: cfg.Connect, Load: cfg.Store.Definitions.Sources, Rules: cfg.Rules, Registerer: ops.Metrics,
 		})
 	})
 	g.Add("failed connectors", func(ctx context.Context) error {
@@ -90,10 +90,10 @@ func addAudit(g *lifecycle.Group, ops *lifecycle.Ops, cfg MonitorConfig) error {
 	if err != nil {
 		return err
 	}
-	ops.Registry.MustRegister(audit.Collector{DB: cfg.Pool})
+	ops.Metrics.MustRegister(audit.Collector{DB: cfg.Pool})
 	g.Add("audit", func(ctx context.Context) error {
 		defer registry.Close()
-		auditor.Run(ctx, cfg.Store.Registry.SourceFollower())
+		auditor.Run(ctx, cfg.Store.Definitions.SourceFollower())
 		return nil
 	})
 	return nil

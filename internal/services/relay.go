@@ -38,7 +38,7 @@ func AddRelay(g *lifecycle.Group, ops *lifecycle.Ops, c RelayConfig) error {
 	if err != nil {
 		return err
 	}
-	ops.Registry.MustRegister(latency)
+	ops.Metrics.MustRegister(latency)
 	ops.Check(heartbeat.CheckRelay, func(context.Context) error { return service.MarkStarting(r.Healthy()) })
 	g.Add("relay", r.Serve)
 	// A broken source is retried often, so it uses the guard's last result instead of querying Kafka.

@@ -199,7 +199,7 @@ func Lock(ctx context.Context, conn *pgx.Conn, aggregate string) error {
 	return nil
 }
 
-// Insert stores a version without any checks. Use sagastore.Registry.RegisterSource, which orders the
+// Insert stores a version without any checks. Use sagastore.Definitions.RegisterSource, which orders the
 // registration relative to the events being consumed.
 func Insert(ctx context.Context, tx pgx.Tx, ns names.Namespace, v *Version) error {
 	_, err := tx.Exec(ctx, `INSERT INTO ebb.sources

@@ -67,7 +67,7 @@ func (s stack) registerBookings(t *testing.T) {
 	require.NoError(t, err)
 	store, err := sagastore.Open(sagastore.Config{Env: testkit.Env(s.DB()), Encoder: orders.Encoder{}})
 	require.NoError(t, err)
-	_, err = store.Registry.RegisterSource(t.Context(), spec)
+	_, err = store.Definitions.RegisterSource(t.Context(), spec)
 	require.NoError(t, err)
 }
 

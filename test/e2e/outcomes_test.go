@@ -41,7 +41,7 @@ func TestOutcomeWebhook_SurvivesKillOutageAndRejection(t *testing.T) {
 	require.NoError(t, err)
 	store, err := sagastore.Open(sagastore.Config{Env: testkit.Env(s.ebb.DB()), Encoder: orders.Encoder{}})
 	require.NoError(t, err)
-	_, err = store.Registry.RegisterSource(t.Context(), spec)
+	_, err = store.Definitions.RegisterSource(t.Context(), spec)
 	require.NoError(t, err)
 	s.deploy("pay", destinationFile("pay", "placed", "aggregate: booking\n"+baselineFile))
 	record := &kgo.Record{Topic: topic, Key: []byte(id), Value: []byte("{}"), Headers: stream.Headers("4711", "placed", 1)}

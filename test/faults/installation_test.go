@@ -181,7 +181,7 @@ func (in *installation) replaceBroker(dir string) {
 }
 
 func (in *installation) startRegistry() {
-	registry, err := kafkaserver.StartRegistry(kafkaserver.RegistryConfig{Path: filepath.Join(in.t.TempDir(), "schemas")})
+	registry, err := kafkaserver.StartSchemaRegistry(kafkaserver.SchemaRegistryConfig{Path: filepath.Join(in.t.TempDir(), "schemas")})
 	require.NoError(in.t, err)
 	in.t.Cleanup(func() { _ = registry.Close() })
 	proxy, url := testkit.ProxyDSN(in.t, registry.URL())

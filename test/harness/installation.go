@@ -66,7 +66,7 @@ func StartBroker(t testing.TB) (setting string) {
 
 // StartRegistry starts a schema registry, and returns the setting that locates it.
 func StartRegistry(t testing.TB) (setting string) {
-	registry, err := kafkaserver.StartRegistry(kafkaserver.RegistryConfig{Path: filepath.Join(t.TempDir(), "schemas")})
+	registry, err := kafkaserver.StartSchemaRegistry(kafkaserver.SchemaRegistryConfig{Path: filepath.Join(t.TempDir(), "schemas")})
 	require.NoError(t, err)
 	t.Cleanup(func() { _ = registry.Close() })
 	return "EBB_REGISTRY_URL=" + registry.URL()

@@ -76,7 +76,7 @@ func (c *checkout) install(ctx context.Context, mayDeploy bool) error {
 			return err
 		}
 	}
-	if _, err := c.Store.Registry.RegisterSource(ctx, c.source); err != nil {
+	if _, err := c.Store.Definitions.RegisterSource(ctx, c.source); err != nil {
 		return err
 	}
 	results, err := c.applyDir(ctx, dir)
@@ -139,7 +139,7 @@ func (c *checkout) applyProject(ctx context.Context, dir string, prune bool) ([]
 
 // replaceEndpoints replaces them all, because each caches for a while what the other files read of its responses.
 func (c *checkout) replaceEndpoints(ctx context.Context) error {
-	versions, err := c.Store.Registry.Versions(ctx)
+	versions, err := c.Store.Definitions.Versions(ctx)
 	if err != nil {
 		return err
 	}
@@ -160,7 +160,7 @@ func (c *checkout) replaceEndpoints(ctx context.Context) error {
 
 // addReaders starts the consumers of new destinations at the end of the topic.
 func (c *checkout) addReaders(ctx context.Context) error {
-	subscriptions, err := c.Store.Registry.Subscriptions(ctx)
+	subscriptions, err := c.Store.Definitions.Subscriptions(ctx)
 	for _, s := range subscriptions {
 		isKnown := slices.ContainsFunc(c.readers, func(r *reader) bool { return r.Group == s.Group })
 		if s.Source == story.SourceName && !isKnown {
@@ -270,7 +270,7 @@ func (c *checkout) deploy(ctx context.Context, m story.Move) error {
 
 // edit adds a comment to a destination's file. A redo skips the calls that were made with the latest version.
 func (c *checkout) edit(ctx context.Context, destination string) error {
-	versions, err := c.Store.Registry.Versions(ctx)
+	versions, err := c.Store.Definitions.Versions(ctx)
 	if err != nil {
 		return err
 	}

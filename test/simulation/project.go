@@ -84,10 +84,10 @@ func (w *world) applyFiles(ctx context.Context) error {
 		return err
 	}
 	w.tick()
-	if _, err := w.Store.Registry.RegisterSource(ctx, parsed.Sources[0].Spec); err != nil {
+	if _, err := w.Store.Definitions.RegisterSource(ctx, parsed.Sources[0].Spec); err != nil {
 		return err
 	}
-	versions, err := w.Store.Registry.Versions(ctx)
+	versions, err := w.Store.Definitions.Versions(ctx)
 	if err != nil {
 		return err
 	}
@@ -113,7 +113,7 @@ func (w *world) applyFiles(ctx context.Context) error {
 			return err
 		}
 	}
-	_, err = w.Store.Registry.Register(ctx, next)
+	_, err = w.Store.Definitions.Register(ctx, next)
 	w.now = w.now.Add(time.Second)
 	return err
 }

@@ -22,7 +22,7 @@ type reader struct {
 }
 
 func (w *world) startReaders(ctx context.Context) error {
-	subscriptions, err := w.Store.Registry.Subscriptions(ctx)
+	subscriptions, err := w.Store.Definitions.Subscriptions(ctx)
 	for _, s := range subscriptions {
 		if s.Source == story.SourceName {
 			w.readers = append(w.readers, &reader{Subscription: s})

@@ -57,7 +57,7 @@ type Servers struct {
 
 	server   *pgserver.Server
 	broker   *kafkaserver.Broker
-	registry *kafkaserver.Registry
+	registry *kafkaserver.SchemaRegistry
 }
 
 // Start starts and migrates the database, broker and registry. The data directory must be
@@ -113,7 +113,7 @@ func (s *Servers) start(ctx context.Context, cfg Config) (err error) {
 	if err != nil {
 		return err
 	}
-	s.registry, err = kafkaserver.StartRegistry(kafkaserver.RegistryConfig{
+	s.registry, err = kafkaserver.StartSchemaRegistry(kafkaserver.SchemaRegistryConfig{
 		Path: filepath.Join(cfg.Dir, "registry.jsonl"), Logger: cfg.Logger,
 	})
 	if err != nil {

@@ -143,7 +143,7 @@ func AddSource(ctx context.Context, installation provision.Config, opts SourceOp
 // checkAgainstRegistered returns an error if a new source lacks what the destinations need that were registered
 // before it. They would start to receive its events at once.
 func checkAgainstRegistered(ctx context.Context, store *sagastore.Store, spec *sources.Spec) error {
-	versions, err := store.Registry.Versions(ctx)
+	versions, err := store.Definitions.Versions(ctx)
 	if err != nil {
 		return err
 	}

@@ -47,7 +47,7 @@ func TestAddSource_AppliesNoFileThatLacksARuleForARegisteredDestination(t *testi
 	})
 	require.ErrorContains(t, err, "needs unique_by for returned")
 	require.FileExists(t, added.File)
-	registered, err := installation.Store.Registry.Sources(t.Context())
+	registered, err := installation.Store.Definitions.Sources(t.Context())
 	require.NoError(t, err)
 	require.Empty(t, registered)
 }
@@ -67,7 +67,7 @@ func TestAddSource_AsksForTheRuleOfACancelThatNamesNoAttempt(t *testing.T) {
 	text, err := os.ReadFile(added.File)
 	require.NoError(t, err)
 	require.Contains(t, string(text), "  # canceled: RULE #")
-	registered, err := installation.Store.Registry.Sources(t.Context())
+	registered, err := installation.Store.Definitions.Sources(t.Context())
 	require.NoError(t, err)
 	require.Empty(t, registered)
 }

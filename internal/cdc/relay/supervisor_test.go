@@ -48,7 +48,7 @@ func TestSupervisor_FollowsAndIsolatesSources(t *testing.T) {
 			"aggregate: %s\noutbox: {table: public.%[1]s, database: '${file:%s}'}\nfields: {key: id, type: id, payload: %s}",
 			name, filepath.Join(dir, name), payload))
 		require.NoError(t, err)
-		_, err = store.Registry.RegisterSource(ctx, spec)
+		_, err = store.Definitions.RegisterSource(ctx, spec)
 		require.NoError(t, err)
 		return spec
 	}
@@ -131,7 +131,7 @@ func TestSupervisor_FollowsAndIsolatesSources(t *testing.T) {
 	insert("b")
 	received("b")
 
-	_, err = store.Registry.RemoveSource(ctx, "b")
+	_, err = store.Definitions.RemoveSource(ctx, "b")
 	require.NoError(t, err)
 	testkit.Eventually(t, func() (bool, string) {
 		_, err := b.pool.Exec(ctx, "SELECT pg_drop_replication_slot($1)", slot("b"))

@@ -43,9 +43,9 @@ type Store interface {
 // StoreOf returns the parts of a saga store that an endpoint reads.
 func StoreOf(s *sagastore.Store) Store {
 	return struct {
-		*sagastore.Registry
+		*sagastore.Definitions
 		*sagastore.Steps
-	}{s.Registry, s.Steps}
+	}{s.Definitions, s.Steps}
 }
 
 // Config configures an [Endpoint].

@@ -183,7 +183,7 @@ func TestStart_RejectsInvalidConfig(t *testing.T) {
 	t.Parallel()
 	_, err := kafkaserver.StartBroker(kafkaserver.BrokerConfig{})
 	require.ErrorContains(t, err, "DataDir")
-	_, err = kafkaserver.StartRegistry(kafkaserver.RegistryConfig{})
+	_, err = kafkaserver.StartSchemaRegistry(kafkaserver.SchemaRegistryConfig{})
 	require.ErrorContains(t, err, "Path")
 }
 

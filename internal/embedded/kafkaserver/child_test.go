@@ -57,7 +57,7 @@ func brokerChild() int {
 }
 
 func registryChild() int {
-	r, err := kafkaserver.StartRegistry(kafkaserver.RegistryConfig{Path: os.Getenv("KAFKARUN_TEST_PATH")})
+	r, err := kafkaserver.StartSchemaRegistry(kafkaserver.SchemaRegistryConfig{Path: os.Getenv("KAFKARUN_TEST_PATH")})
 	if err != nil {
 		fmt.Fprintln(os.Stderr, err)
 		return 1

@@ -13,7 +13,7 @@ import (
 
 // parseSchema parses the schema in a request. If it is invalid, parseSchema writes an error
 // response and returns false.
-func (r *Registry) parseSchema(w http.ResponseWriter, req *http.Request) (s sr.Schema, ok bool) {
+func (r *SchemaRegistry) parseSchema(w http.ResponseWriter, req *http.Request) (s sr.Schema, ok bool) {
 	err := json.NewDecoder(req.Body).Decode(&s)
 	if err == nil && s.Type != sr.TypeAvro {
 		err = fmt.Errorf("unsupported schema type %s: only Avro is supported", s.Type)
@@ -33,7 +33,7 @@ func (r *Registry) parseSchema(w http.ResponseWriter, req *http.Request) (s sr.S
 
 // conflict checks schema against every version of the subject and returns the reason it is
 // incompatible, or "".
-func (r *Registry) conflict(subject string, versions []sr.SubjectSchema, schema sr.Schema) string {
+func (r *SchemaRegistry) conflict(subject string, versions []sr.SubjectSchema, schema sr.Schema) string {
 	if slices.ContainsFunc(versions, func(v sr.SubjectSchema) bool { return v.Schema.Schema == schema.Schema }) {
 		return ""
 	}
@@ -57,7 +57,7 @@ func (r *Registry) conflict(subject string, versions []sr.SubjectSchema, schema 
 }
 
 // versions returns the schemas of a subject, oldest first.
-func (r *Registry) versions(subject string) (all []sr.SubjectSchema) {
+func (r *SchemaRegistry) versions(subject string) (all []sr.SubjectSchema) {
 	for {
 		s, ok := r.memory.GetSchema(subject, len(all)+1)
 		if !ok {
@@ -69,7 +69,7 @@ func (r *Registry) versions(subject string) (all []sr.SubjectSchema) {
 
 // source returns a schema with its transitive references. There are no cycles, because a schema can
 // refer only to older ones.
-func (r *Registry) source(s sr.Schema) (schemas.Source, error) {
+func (r *SchemaRegistry) source(s sr.Schema) (schemas.Source, error) {
 	out := schemas.Source{Text: s.Schema}
 	for _, ref := range s.References {
 		found, ok := r.memory.GetSchema(ref.Subject, ref.Version)

@@ -3,7 +3,7 @@
 // # Model
 //
 //   - [StartBroker] runs a single kfake node with a data directory, on loopback only.
-//   - [StartRegistry] wraps srfake to check compatibility and to persist each change before
+//   - [StartSchemaRegistry] wraps srfake to check compatibility and to persist each change before
 //     responding.
 //
 // # Invariants

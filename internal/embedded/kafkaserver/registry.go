@@ -21,8 +21,8 @@ import (
 // maxRequest is the maximum size of a request body, in bytes.
 const maxRequest = 1 << 20
 
-// RegistryConfig configures the embedded schema registry.
-type RegistryConfig struct {
+// SchemaRegistryConfig configures the embedded schema registry.
+type SchemaRegistryConfig struct {
 	// Path is the file that stores the schemas. The file and its directory are created if
 	// necessary. Required.
 	Path string
@@ -31,9 +31,9 @@ type RegistryConfig struct {
 	Logger *slog.Logger
 }
 
-// Registry is a running schema registry. It holds Avro schemas in memory and in a file, and never
+// SchemaRegistry is a running schema registry. It holds Avro schemas in memory and in a file, and never
 // deletes one. Every subject is FULL_TRANSITIVE.
-type Registry struct {
+type SchemaRegistry struct {
 	url  string
 	log  *slog.Logger
 	lock *os.File
@@ -49,10 +49,10 @@ type Registry struct {
 	closeErr error
 }
 
-// StartRegistry loads the schemas in cfg.Path, starts a registry and returns once it is ready. The
+// StartSchemaRegistry loads the schemas in cfg.Path, starts a registry and returns once it is ready. The
 // registry runs until Close is called. It listens on the previous run's port if that is free. Errors
 // include [InUseError] and [CorruptError].
-func StartRegistry(cfg RegistryConfig) (*Registry, error) {
+func StartSchemaRegistry(cfg SchemaRegistryConfig) (*SchemaRegistry, error) {
 	if cfg.Path == "" {
 		return nil, errors.New("embedded schema registry: missing Path")
 	}
@@ -67,8 +67,8 @@ func StartRegistry(cfg RegistryConfig) (*Registry, error) {
 	return r, nil
 }
 
-func startRegistry(cfg RegistryConfig) (_ *Registry, err error) {
-	r := &Registry{
+func startRegistry(cfg SchemaRegistryConfig) (_ *SchemaRegistry, err error) {
+	r := &SchemaRegistry{
 		log: cfg.Logger, memory: srfake.NewRegistry(srfake.WithGlobalCompat(sr.CompatFullTransitive)),
 		done: make(chan error, 1),
 	}
@@ -95,10 +95,10 @@ func startRegistry(cfg RegistryConfig) (_ *Registry, err error) {
 }
 
 // URL returns the base URL for clients.
-func (r *Registry) URL() string { return r.url }
+func (r *SchemaRegistry) URL() string { return r.url }
 
 // Close stops the registry. It is safe to call more than once.
-func (r *Registry) Close() error {
+func (r *SchemaRegistry) Close() error {
 	r.closing.Do(func() {
 		r.stop()
 		r.closeErr = errors.Join(<-r.done, r.file.Close(), r.lock.Close())
@@ -108,7 +108,7 @@ func (r *Registry) Close() error {
 
 // handler returns the registry's API. Only reads are delegated to srfake, because it would allow
 // deletions and accept any schema.
-func (r *Registry) handler() http.Handler {
+func (r *SchemaRegistry) handler() http.Handler {
 	mux := http.NewServeMux()
 	mux.HandleFunc("GET /", r.read)
 	mux.HandleFunc("POST /subjects/{subject}", r.read) // finds a schema by its text
@@ -120,7 +120,7 @@ func (r *Registry) handler() http.Handler {
 	return http.NewCrossOriginProtection().Handler(http.MaxBytesHandler(mux, maxRequest))
 }
 
-func (r *Registry) read(w http.ResponseWriter, req *http.Request) {
+func (r *SchemaRegistry) read(w http.ResponseWriter, req *http.Request) {
 	r.mu.RLock()
 	defer r.mu.RUnlock()
 	if r.ready(w) {
@@ -130,14 +130,14 @@ func (r *Registry) read(w http.ResponseWriter, req *http.Request) {
 
 // ready reports whether the registry can serve requests. After a write failure it responds with
 // 503.
-func (r *Registry) ready(w http.ResponseWriter) bool {
+func (r *SchemaRegistry) ready(w http.ResponseWriter) bool {
 	if r.writeErr != nil {
 		response(w, http.StatusServiceUnavailable, rejection{50001, "failed to write the registry file; free disk space and restart"})
 	}
 	return r.writeErr == nil
 }
 
-func (r *Registry) register(w http.ResponseWriter, req *http.Request) {
+func (r *SchemaRegistry) register(w http.ResponseWriter, req *http.Request) {
 	schema, ok := r.parseSchema(w, req)
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -165,7 +165,7 @@ func (r *Registry) register(w http.ResponseWriter, req *http.Request) {
 }
 
 // level handles a request to set a subject's compatibility level. Only FULL_TRANSITIVE is accepted.
-func (r *Registry) level(w http.ResponseWriter, req *http.Request) {
+func (r *SchemaRegistry) level(w http.ResponseWriter, req *http.Request) {
 	unsupported := rejection{42203, "the embedded registry only supports the FULL_TRANSITIVE compatibility level"}
 	var want struct {
 		Level sr.CompatibilityLevel `json:"compatibility"`
@@ -184,7 +184,7 @@ func (r *Registry) level(w http.ResponseWriter, req *http.Request) {
 
 // write appends a change to the file. A failure disables the registry, because a client could
 // otherwise obtain an ID that was never persisted.
-func (r *Registry) write(w http.ResponseWriter, c change) bool {
+func (r *SchemaRegistry) write(w http.ResponseWriter, c change) bool {
 	if err := appendChange(r.file, c); err != nil {
 		r.writeErr = err
 		r.log.Error("kafkaserver: failed to write the registry file; returning 503 until restarted", "error", err)
@@ -193,7 +193,7 @@ func (r *Registry) write(w http.ResponseWriter, c change) bool {
 }
 
 // replay applies a change recorded by an earlier run.
-func (r *Registry) replay(c change) error {
+func (r *SchemaRegistry) replay(c change) error {
 	id, _, err := r.memory.RegisterSchema(c.Subject, c.Schema)
 	if err == nil && id != c.ID {
 		err = fmt.Errorf("schema was assigned ID %d, but the file has %d", id, c.ID)

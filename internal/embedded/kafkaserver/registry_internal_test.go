@@ -13,7 +13,7 @@ import (
 // A change that cannot be written is neither acknowledged nor visible.
 func TestRegistry_WriteFailure(t *testing.T) {
 	t.Parallel()
-	r, err := StartRegistry(RegistryConfig{Path: filepath.Join(t.TempDir(), "r")})
+	r, err := StartSchemaRegistry(SchemaRegistryConfig{Path: filepath.Join(t.TempDir(), "r")})
 	require.NoError(t, err)
 	t.Cleanup(func() { _ = r.Close() })
 	do := func(method, path, body string) int {

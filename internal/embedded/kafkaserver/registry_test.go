@@ -18,9 +18,9 @@ import (
 	"github.com/ebbline/ebb/test/testkit"
 )
 
-func startRegistry(t *testing.T, path string) *kafkaserver.Registry {
+func startRegistry(t *testing.T, path string) *kafkaserver.SchemaRegistry {
 	t.Helper()
-	r, err := kafkaserver.StartRegistry(kafkaserver.RegistryConfig{Path: path, Logger: testLog(t)})
+	r, err := kafkaserver.StartSchemaRegistry(kafkaserver.SchemaRegistryConfig{Path: path, Logger: testLog(t)})
 	require.NoError(t, err)
 	t.Cleanup(func() { require.NoError(t, r.Close()) })
 	return r
@@ -64,7 +64,7 @@ func status(t *testing.T, err error) int {
 func TestRegistry_PersistsIDs(t *testing.T) {
 	t.Parallel()
 	path := filepath.Join(t.TempDir(), "new", "registry.jsonl")
-	first, err := kafkaserver.StartRegistry(kafkaserver.RegistryConfig{Path: path})
+	first, err := kafkaserver.StartSchemaRegistry(kafkaserver.SchemaRegistryConfig{Path: path})
 	require.NoError(t, err)
 	c := newClient(t, first.URL())
 	registered, err := c.Register(t.Context())
@@ -198,7 +198,7 @@ func TestRegistryReferences(t *testing.T) {
 func TestRegistry_ConcurrentRegistration(t *testing.T) {
 	t.Parallel()
 	path := filepath.Join(t.TempDir(), "registry.jsonl")
-	r, err := kafkaserver.StartRegistry(kafkaserver.RegistryConfig{Path: path})
+	r, err := kafkaserver.StartSchemaRegistry(kafkaserver.SchemaRegistryConfig{Path: path})
 	require.NoError(t, err)
 	results := make([][]schemas.Registration, 8)
 	errs := make([]error, 8)
@@ -221,7 +221,7 @@ func TestRegistry_ConcurrentRegistration(t *testing.T) {
 func TestRegistry_CorruptFile(t *testing.T) {
 	t.Parallel()
 	path := filepath.Join(t.TempDir(), "registry.jsonl")
-	r, err := kafkaserver.StartRegistry(kafkaserver.RegistryConfig{Path: path})
+	r, err := kafkaserver.StartSchemaRegistry(kafkaserver.SchemaRegistryConfig{Path: path})
 	require.NoError(t, err)
 	client := newSR(t, r.URL())
 	_, err = client.CreateSchema(t.Context(), "one", record(fieldA))
@@ -246,7 +246,7 @@ func TestRegistry_CorruptFile(t *testing.T) {
 			t.Parallel()
 			damaged := filepath.Join(t.TempDir(), "registry.jsonl")
 			require.NoError(t, os.WriteFile(damaged, c.data, 0o600))
-			r, err := kafkaserver.StartRegistry(kafkaserver.RegistryConfig{Path: damaged})
+			r, err := kafkaserver.StartSchemaRegistry(kafkaserver.SchemaRegistryConfig{Path: damaged})
 			if c.line > 0 {
 				var corrupt *kafkaserver.CorruptError
 				require.ErrorAs(t, err, &corrupt)
@@ -266,7 +266,7 @@ func TestRegistry_FileInUse(t *testing.T) {
 	t.Parallel()
 	path := filepath.Join(t.TempDir(), "registry.jsonl")
 	startRegistry(t, path)
-	_, err := kafkaserver.StartRegistry(kafkaserver.RegistryConfig{Path: path})
+	_, err := kafkaserver.StartSchemaRegistry(kafkaserver.SchemaRegistryConfig{Path: path})
 	var inUse *kafkaserver.InUseError
 	require.ErrorAs(t, err, &inUse)
 }

@@ -70,7 +70,7 @@ func adviceWithoutFile(spec *config.Spec, isRemoved, staysActive bool) string {
 
 // CheckSources returns an error for each source that the deployment could not serve after applying the files.
 func (d Deployment) CheckSources(ctx context.Context, files sources.Set) error {
-	registered, err := d.Store.Registry.Sources(ctx)
+	registered, err := d.Store.Definitions.Sources(ctx)
 	if err != nil {
 		return err
 	}

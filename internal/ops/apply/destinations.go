@@ -59,7 +59,7 @@ func (p *pass) register(ctx context.Context, entries []destinations.Entry) error
 	if len(next) == 0 || p.DryRun {
 		return nil
 	}
-	_, err := p.Store.Registry.Register(ctx, next)
+	_, err := p.Store.Definitions.Register(ctx, next)
 	return err
 }
 

@@ -26,7 +26,7 @@ func TestRun_RefusesAFileThatDropsCallsOnlyOnceItChanges(t *testing.T) {
 			text := "destination: pay\naggregate: booking\nhandler: go\n" + keys
 			spec, err := config.Parse("pay.yaml", []byte(text))
 			require.NoError(t, err)
-			_, err = p.cfg.Store.Registry.Register(t.Context(), []*sagastore.Version{{Destination: endpoint.Destination(spec), Version: 1}})
+			_, err = p.cfg.Store.Definitions.Register(t.Context(), []*sagastore.Version{{Destination: endpoint.Destination(spec), Version: 1}})
 			require.NoError(t, err)
 
 			save(t, p.cfg.Destinations, "pay", text)

@@ -140,13 +140,13 @@ func (p *project) status() string {
 // active returns NAME:VERSION for each active source, and then for each active destination.
 func (p *project) active() string {
 	p.t.Helper()
-	set, err := p.cfg.Store.Registry.Sources(p.t.Context())
+	set, err := p.cfg.Store.Definitions.Sources(p.t.Context())
 	require.NoError(p.t, err)
 	var parts []string
 	for _, v := range set.Active() {
 		parts = append(parts, fmt.Sprintf("%s:%d", v.Aggregate, v.Number))
 	}
-	versions, err := p.cfg.Store.Registry.Versions(p.t.Context())
+	versions, err := p.cfg.Store.Definitions.Versions(p.t.Context())
 	require.NoError(p.t, err)
 	for _, spec := range destinations.ActiveSpecs(versions) {
 		parts = append(parts, fmt.Sprintf("%s:%d", spec.Name, sagastore.Latest(versions)[spec.Name].Version))

@@ -192,7 +192,7 @@ func (p *pass) registeredSources(ctx context.Context) (sources.Set, error) {
 	if p.Store == nil {
 		return nil, nil
 	}
-	return p.Store.Registry.Sources(ctx)
+	return p.Store.Definitions.Sources(ctx)
 }
 
 // addUnreadableDir adds the failure of a directory that cannot be listed, if l has one.

@@ -55,7 +55,7 @@ func (p *pass) makePlan(ctx context.Context) error {
 }
 
 func readHistory(ctx context.Context, store *sagastore.Store) (destinations.History, error) {
-	versions, err := store.Registry.Versions(ctx)
+	versions, err := store.Definitions.Versions(ctx)
 	if err != nil {
 		return destinations.History{}, err
 	}

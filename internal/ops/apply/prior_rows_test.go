@@ -47,7 +47,7 @@ func TestRun_FirstDestinationsMissNoRowOfARunningService(t *testing.T) {
 	p.saveDestination("survey", "booking", "/surveys")
 	p.apply()
 
-	subscriptions, err := p.cfg.Store.Registry.Subscriptions(t.Context())
+	subscriptions, err := p.cfg.Store.Definitions.Subscriptions(t.Context())
 	require.NoError(t, err)
 	starts := map[string]int64{}
 	for _, sub := range subscriptions {
@@ -60,9 +60,9 @@ func TestRun_FirstDestinationsMissNoRowOfARunningService(t *testing.T) {
 // missesEventsSinceSource reports whether the first version of a destination counts all events of source booking as missed.
 func (p *project) missesEventsSinceSource(name string) bool {
 	p.t.Helper()
-	set, err := p.cfg.Store.Registry.Sources(p.t.Context())
+	set, err := p.cfg.Store.Definitions.Sources(p.t.Context())
 	require.NoError(p.t, err)
-	versions, err := p.cfg.Store.Registry.Versions(p.t.Context())
+	versions, err := p.cfg.Store.Definitions.Versions(p.t.Context())
 	require.NoError(p.t, err)
 	period, found := sagastore.UnroutedPeriodOf(sagastore.Latest(versions)[name], versions)
 	return found && period.From.Equal(set.Get("booking").AppliedAt)

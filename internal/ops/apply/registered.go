@@ -18,11 +18,11 @@ type Registered struct {
 
 // ReadRegistered returns the versions in a store.
 func ReadRegistered(ctx context.Context, store *sagastore.Store) (Registered, error) {
-	set, err := store.Registry.Sources(ctx)
+	set, err := store.Definitions.Sources(ctx)
 	if err != nil {
 		return Registered{}, err
 	}
-	versions, err := store.Registry.Versions(ctx)
+	versions, err := store.Definitions.Versions(ctx)
 	if err != nil {
 		return Registered{}, err
 	}

@@ -102,7 +102,7 @@ func newProjectWithOldRules(t *testing.T) *project {
 		spec.Rules.MaxAttempts++ // that release derived other rules from the same text
 		versions = append(versions, &sagastore.Version{Destination: endpoint.Destination(spec), Version: 1})
 	}
-	_, err = p.cfg.Store.Registry.Register(t.Context(), versions)
+	_, err = p.cfg.Store.Definitions.Register(t.Context(), versions)
 	require.NoError(t, err)
 	return p
 }

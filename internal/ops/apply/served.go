@@ -34,7 +34,7 @@ func AwaitServed(ctx context.Context, cfg Config, timeout time.Duration) error {
 }
 
 func checkServed(ctx context.Context, cfg Config) error {
-	versions, err := cfg.Store.Registry.Versions(ctx)
+	versions, err := cfg.Store.Definitions.Versions(ctx)
 	if err != nil {
 		return err
 	}

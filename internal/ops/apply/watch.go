@@ -146,11 +146,11 @@ func (w *Watcher) reconcile(ctx context.Context, state *progress) error {
 
 // registeredState returns a text that changes with every version of a source or destination.
 func (w *Watcher) registeredState(ctx context.Context) (string, error) {
-	set, err := w.cfg.Store.Registry.Sources(ctx)
+	set, err := w.cfg.Store.Definitions.Sources(ctx)
 	if err != nil {
 		return "", err
 	}
-	versions, err := w.cfg.Store.Registry.Versions(ctx)
+	versions, err := w.cfg.Store.Definitions.Versions(ctx)
 	if err != nil {
 		return "", err
 	}

@@ -114,7 +114,7 @@ func (p *planner) listRows(ctx context.Context) error {
 		p.plan.Notes = append(p.plan.Notes, "Rows that are ignored, because their questions are no longer open: "+wording.Number(closed)+".")
 	}
 
-	labels, err := inspect.LabelsOf(ctx, p.cfg.Store.Registry)
+	labels, err := inspect.LabelsOf(ctx, p.cfg.Store.Definitions)
 	if err != nil {
 		return err
 	}

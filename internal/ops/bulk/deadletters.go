@@ -38,11 +38,11 @@ func (r DeadLetterResolver) Target(ctx context.Context, action Action) (string, 
 	if action == Dismiss {
 		return "", nil
 	}
-	set, err := r.Store.Registry.Sources(ctx)
+	set, err := r.Store.Definitions.Sources(ctx)
 	if err != nil {
 		return "", err
 	}
-	versions, err := r.Store.Registry.Versions(ctx)
+	versions, err := r.Store.Definitions.Versions(ctx)
 	return fmt.Sprintf("configuration revision %d", len(set)+len(versions)), err
 }
 

@@ -35,7 +35,7 @@ func (r DeadLetterResolver) readOutcome(ctx context.Context, record *kgo.Record)
 func (r DeadLetterResolver) retryOutcome(
 	ctx context.Context, id int64, record storedRecord, dryRun bool, by sagastore.Action,
 ) (string, error) {
-	set, err := r.Store.Registry.Sources(ctx)
+	set, err := r.Store.Definitions.Sources(ctx)
 	if err != nil {
 		return "", err
 	}

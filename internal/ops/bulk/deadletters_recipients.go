@@ -14,7 +14,7 @@ import (
 
 // prepareEvents reads a source's record, and adds its events, aggregate and recipients to result.
 func (r DeadLetterResolver) prepareEvents(ctx context.Context, result *RecordResult, record storedRecord, how intent) error {
-	set, err := r.Store.Registry.Sources(ctx)
+	set, err := r.Store.Definitions.Sources(ctx)
 	if err != nil {
 		return err
 	}
@@ -78,7 +78,7 @@ func (r DeadLetterResolver) preview(ctx context.Context, set sources.Set, record
 	if err := r.Store.DeadLetters.CheckRetention(ctx, e); err != nil {
 		return "", err
 	}
-	destinations, err := r.Store.Registry.DestinationsOf(ctx, e)
+	destinations, err := r.Store.Definitions.DestinationsOf(ctx, e)
 	switch {
 	case err != nil:
 		return "", err

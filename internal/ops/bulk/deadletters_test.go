@@ -24,7 +24,7 @@ func (b *bundle) shopResolver(at time.Time, events ...[2]string) DeadLetterResol
 	spec, err := sources.Parse("shop.yaml", []byte(`{aggregate: order, topic: shop, created_by: OrderCreated, canceled_by: Gone,
 fields: {id: $.id, type: $.type}}`))
 	require.NoError(b, err)
-	_, err = b.store.Registry.RegisterSource(b.Context(), spec)
+	_, err = b.store.Definitions.RegisterSource(b.Context(), spec)
 	require.NoError(b, err)
 	for i, e := range events {
 		value := fmt.Appendf(nil, `{"id":%d,"type":%q}`, i+1, e[0])

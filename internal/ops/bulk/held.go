@@ -121,7 +121,7 @@ func (r DeadLetterResolver) selectHeld(
 
 // applyHeld applies the action to the selected events of one aggregate, in one transaction.
 func (r DeadLetterResolver) applyHeld(ctx context.Context, job deadLetterJob, a heldSelection) ([]RecordResult, error) {
-	set, err := r.Store.Registry.Sources(ctx)
+	set, err := r.Store.Definitions.Sources(ctx)
 	if err != nil {
 		return nil, err
 	}
@@ -192,7 +192,7 @@ func (r DeadLetterResolver) decide(ctx context.Context, job deadLetterJob, a hel
 	}
 	for _, e := range a.selected {
 		name := sagastore.EventName{Type: e.Type}
-		mentioned := r.Store.Registry.Handles(e.Aggregate.Type, name) || r.Store.Registry.Excuses(e.Aggregate.Type, name)
+		mentioned := r.Store.Definitions.Handles(e.Aggregate.Type, name) || r.Store.Definitions.Excuses(e.Aggregate.Type, name)
 		if job.action == RetryDeadLetters && !mentioned { // the release would drop an event that may be a renamed cancel
 			return d, skipError("no file delivers or ignores type " + e.Type + "; first correct the files, or dismiss that event")
 		}

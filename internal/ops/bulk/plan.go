@@ -158,19 +158,19 @@ func NewPlan(ctx context.Context, cfg inspect.StatusConfig, s Selection, rate in
 // loadScope loads the sources and the aggregate types that the selection can match. aggregate is
 // the only such type, or "" for all.
 func (p *planner) loadScope(ctx context.Context, aggregate string) (err error) {
-	p.sources, err = p.cfg.Store.Registry.Sources(ctx)
+	p.sources, err = p.cfg.Store.Definitions.Sources(ctx)
 	if err != nil {
 		return err
 	}
 	p.types = []string{aggregate}
 	if aggregate == "" {
-		p.types, err = inspect.AggregateTypes(ctx, p.cfg.Store.Registry)
+		p.types, err = inspect.AggregateTypes(ctx, p.cfg.Store.Definitions)
 	}
 	return err
 }
 
 func (p *planner) build(ctx context.Context, args pgx.NamedArgs) error {
-	versions, err := p.cfg.Store.Registry.Versions(ctx) // first, so that a change during the preview makes the plan stale
+	versions, err := p.cfg.Store.Definitions.Versions(ctx) // first, so that a change during the preview makes the plan stale
 	if err != nil {
 		return err
 	}
@@ -336,7 +336,7 @@ func (p *planner) setItems(ctx context.Context, steps []sagastore.SelectedStep) 
 }
 
 func (p *planner) setTotals(ctx context.Context) error {
-	set, err := p.cfg.Store.Registry.Sources(ctx)
+	set, err := p.cfg.Store.Definitions.Sources(ctx)
 	if err != nil {
 		return err
 	}
@@ -415,7 +415,7 @@ func (p *planner) seconds(ctx context.Context, items, rate int) (int64, error) {
 	if rate > 0 {
 		minimum = time.Duration(items) * time.Second / time.Duration(rate)
 	}
-	versions, err := p.cfg.Store.Registry.Versions(ctx)
+	versions, err := p.cfg.Store.Definitions.Versions(ctx)
 	if err != nil {
 		return 0, err
 	}

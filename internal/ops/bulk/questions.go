@@ -39,7 +39,7 @@ func (c doubtfulCall) question() string {
 // A step with an open conflict is left out, because its destination has already given an answer. So is a resend that
 // raises another question; see saga.Step.AsksIfStillNeeded.
 func findDoubtfulCalls(ctx context.Context, cfg inspect.StatusConfig, p inspect.Predicate) ([]doubtfulCall, error) {
-	versions, err := cfg.Store.Registry.Versions(ctx)
+	versions, err := cfg.Store.Definitions.Versions(ctx)
 	if err != nil {
 		return nil, err
 	}
@@ -108,7 +108,7 @@ func Questions(ctx context.Context, cfg inspect.StatusConfig, f inspect.Filter) 
 		}
 	}
 
-	versions, err := cfg.Store.Registry.Versions(ctx)
+	versions, err := cfg.Store.Definitions.Versions(ctx)
 	if err != nil {
 		return nil, err
 	}

@@ -26,7 +26,7 @@ func (b *bundle) addSource(file string) {
 	b.Helper()
 	spec, err := sources.Parse("source.yaml", []byte(file))
 	require.NoError(b, err)
-	_, err = b.store.Registry.RegisterSource(b.Context(), spec)
+	_, err = b.store.Definitions.RegisterSource(b.Context(), spec)
 	require.NoError(b, err)
 }
 

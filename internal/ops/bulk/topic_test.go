@@ -120,7 +120,7 @@ func TestBackfill_ReadsHistoryOfExistingTopic(t *testing.T) {
 	spec, err := sources.Parse("shop.yaml", []byte(`{aggregate: order, topic: shop, created_by: OrderCreated, canceled_by: Gone,
 fields: {id: $.id, type: $.type, aggregate: $.of}}`))
 	require.NoError(t, err)
-	_, err = b.store.Registry.RegisterSource(t.Context(), spec)
+	_, err = b.store.Definitions.RegisterSource(t.Context(), spec)
 	require.NoError(t, err)
 	client, err := kgo.NewClient(kgo.SeedBrokers(kafka.Brokers...), kgo.KeepControlRecords())
 	require.NoError(t, err)

@@ -72,7 +72,7 @@ func (d Deployment) Question() suggest.Choice { return suggest.AskConditions(d.D
 //
 // Errors: sagastore.ErrUnknownVersion, ErrUnchanged.
 func Describe(ctx context.Context, store *sagastore.Store, name string, version int) (Deployment, error) {
-	all, err := store.Registry.Versions(ctx)
+	all, err := store.Definitions.Versions(ctx)
 	if err != nil {
 		return Deployment{}, err
 	}
@@ -83,7 +83,7 @@ func Describe(ctx context.Context, store *sagastore.Store, name string, version 
 		}
 		version = slices.Max(changed)
 	}
-	selected, err := store.Registry.VersionOf(ctx, name, version)
+	selected, err := store.Definitions.VersionOf(ctx, name, version)
 	if err != nil {
 		return Deployment{}, err
 	}
@@ -92,7 +92,7 @@ func Describe(ctx context.Context, store *sagastore.Store, name string, version 
 	if err != nil {
 		return Deployment{}, err
 	}
-	choices, err := store.Registry.ConditionChoices(ctx)
+	choices, err := store.Definitions.ConditionChoices(ctx)
 	if err != nil {
 		return Deployment{}, err
 	}

@@ -140,7 +140,7 @@ func TestChoice_ReleasesMoreOrdersThanOneBatch(t *testing.T) {
 		require.NoError(t, s.Ingest(t.Context(), sagastore.Key{Type: "order", ID: fmt.Sprint(i)}, "placed", []byte("{}")))
 	}
 	s.Apply(flowtest.Files{"consumers/first.yaml": "{ destination: first, on: placed, when: has(event.total), handler: go }"})
-	latest, err := s.Store.Registry.VersionOf(t.Context(), "first", 2)
+	latest, err := s.Store.Definitions.VersionOf(t.Context(), "first", 2)
 	require.NoError(t, err)
 	file, err := endpoint.ParseVersion(latest)
 	require.NoError(t, err)
@@ -382,7 +382,7 @@ func (s shop) rename(when string) {
 	renamed := &sagastore.Version{Destination: endpoint.Destination(spec), Version: 1}
 	renamed.FormerNames = []string{"first"}
 	removal := &sagastore.Version{Destination: sagastore.Destination{Name: "first"}, Version: 2, Removed: true}
-	_, err = s.Store.Registry.Register(s.t.Context(), []*sagastore.Version{renamed, removal})
+	_, err = s.Store.Definitions.Register(s.t.Context(), []*sagastore.Version{renamed, removal})
 	require.NoError(s.t, err)
 }
 

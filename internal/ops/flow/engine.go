@@ -103,11 +103,11 @@ func (e *Engine) Close() { e.Pool.Close() }
 // replaces the engine's project, and must have all of its destinations.
 func (e *Engine) Apply(ctx context.Context, p Project) error {
 	for _, source := range p.Sources {
-		if _, err := e.Store.Registry.RegisterSource(ctx, source.Spec); err != nil {
+		if _, err := e.Store.Definitions.RegisterSource(ctx, source.Spec); err != nil {
 			return err
 		}
 	}
-	versions, err := e.Store.Registry.Versions(ctx)
+	versions, err := e.Store.Definitions.Versions(ctx)
 	if err != nil {
 		return err
 	}
@@ -119,7 +119,7 @@ func (e *Engine) Apply(ctx context.Context, p Project) error {
 			next = append(next, &sagastore.Version{Destination: file, Version: previous.Version + 1})
 		}
 	}
-	if _, err := e.Store.Registry.Register(ctx, next); err != nil {
+	if _, err := e.Store.Definitions.Register(ctx, next); err != nil {
 		return err
 	}
 	e.project = p
@@ -159,7 +159,7 @@ func (e *Engine) Ingest(ctx context.Context, key sagastore.Key, eventType string
 	if err != nil {
 		return err
 	}
-	subscriptions, err := e.Store.Registry.Subscriptions(ctx)
+	subscriptions, err := e.Store.Definitions.Subscriptions(ctx)
 	if err != nil {
 		return err
 	}

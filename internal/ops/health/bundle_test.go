@@ -77,7 +77,7 @@ func (b *bundle) addTableSource() {
 	b.exec(cdc.CreatePublicationSQL(spec.Stream(b.cfg.Slot).Publication, spec.Outbox.Table))
 	_, err = cdc.StartSource(ctx, b.pool, spec, b.cfg.DSN, b.cfg.Slot)
 	require.NoError(b.t, err)
-	_, err = b.cfg.Store.Registry.RegisterSource(ctx, spec)
+	_, err = b.cfg.Store.Definitions.RegisterSource(ctx, spec)
 	require.NoError(b.t, err)
 	settings := connector.Settings{Slot: b.cfg.Slot}
 	applied, err := connector.ApplySource(ctx, b.cfg.Connect, settings, b.cfg.DSN, &sources.Version{Spec: spec}, connector.ApplyOptions{})
@@ -168,7 +168,7 @@ func (b *bundle) keyOf(topic string) []byte {
 // emptyRegistry returns a registry without schemas.
 func (b *bundle) emptyRegistry() string {
 	b.t.Helper()
-	r, err := kafkaserver.StartRegistry(kafkaserver.RegistryConfig{Path: filepath.Join(b.t.TempDir(), "registry.jsonl")})
+	r, err := kafkaserver.StartSchemaRegistry(kafkaserver.SchemaRegistryConfig{Path: filepath.Join(b.t.TempDir(), "registry.jsonl")})
 	require.NoError(b.t, err)
 	b.t.Cleanup(func() { _ = r.Close() })
 	return r.URL()

@@ -22,7 +22,7 @@ func TestStatus_ReportsRegisteredFilesThatDropCalls(t *testing.T) {
 			require.NoError(t, err)
 			versions = append(versions, &sagastore.Version{Destination: endpoint.Destination(spec), Version: version})
 		}
-		_, err := f.Store.Registry.Register(t.Context(), versions)
+		_, err := f.Store.Definitions.Register(t.Context(), versions)
 		require.NoError(t, err)
 	}
 

@@ -86,7 +86,7 @@ func (p *probe) reportMissingSources(ctx context.Context) error {
 	if len(p.sources) == 0 {
 		return nil
 	}
-	versions, err := p.Store.Registry.Versions(ctx)
+	versions, err := p.Store.Definitions.Versions(ctx)
 	if err != nil {
 		return err
 	}

@@ -47,7 +47,7 @@ func (r *round) readLag(ctx context.Context) (Snapshot, error) {
 	if r.pingKafka() != nil {
 		return Snapshot{}, errNoKafka
 	}
-	return ReadLag(ctx, r.Env, r.Store.Registry, r.KafkaClient)
+	return ReadLag(ctx, r.Env, r.Store.Definitions, r.KafkaClient)
 }
 
 // admin returns a client for Kafka's metadata. A check returns its error unchanged.

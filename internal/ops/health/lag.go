@@ -71,13 +71,13 @@ func ownTopics(ns names.Namespace, set sources.Set) []string {
 
 // ReadLag returns the unread records of every destination, the compensator and outcome webhooks.
 // It fails if the offsets of any partition are unavailable.
-func ReadLag(ctx context.Context, env process.Env, registry *sagastore.Registry, client *kgo.Client) (s Snapshot, err error) {
+func ReadLag(ctx context.Context, env process.Env, definitions *sagastore.Definitions, client *kgo.Client) (s Snapshot, err error) {
 	ns := env.Namespace
-	set, err := registry.Sources(ctx)
+	set, err := definitions.Sources(ctx)
 	if err != nil {
 		return s, err
 	}
-	subs, err := registry.Subscriptions(ctx)
+	subs, err := definitions.Subscriptions(ctx)
 	if err != nil {
 		return s, err
 	}

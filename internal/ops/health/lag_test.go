@@ -19,7 +19,7 @@ func TestReadLag_ReportsEveryTopicThatStopsItsConsumer(t *testing.T) {
 		f.exec("DELETE FROM ebb.offsets")
 		f.storeOffset(0, 1)
 		f.exec("UPDATE ebb.offsets SET " + change)
-		snapshot, err := health.ReadLag(t.Context(), f.Env, f.Store.Registry, f.KafkaClient)
+		snapshot, err := health.ReadLag(t.Context(), f.Env, f.Store.Definitions, f.KafkaClient)
 		require.NoError(t, err)
 		return snapshot.Reset
 	}

@@ -113,7 +113,7 @@ func TestStoppageCollector_AgreesWithStatus(t *testing.T) {
 		t.Helper()
 		f.requireFinding(code)
 		ops := lifecycle.NewOps()
-		ops.Registry.MustRegister(health.StoppageCollector(env))
+		ops.Metrics.MustRegister(health.StoppageCollector(env))
 		require.Contains(t, scrape(t, ops), `ebb_findings{code="`+string(code)+`",severity="error",subject="database"} 1`)
 	}
 	requireCode(health.DatabaseRejected)

@@ -14,7 +14,7 @@ type fileCheck func(*sources.Spec, []*config.Spec) []yamlfile.Problem
 
 // problemsOfRegisteredFiles returns the message of each problem that check finds in the registered files of the probe's source.
 func (p *probe) problemsOfRegisteredFiles(ctx context.Context, check fileCheck) ([]string, error) {
-	versions, err := p.Store.Registry.Versions(ctx)
+	versions, err := p.Store.Definitions.Versions(ctx)
 	if err != nil {
 		return nil, err
 	}

@@ -23,7 +23,7 @@ func TestStatus_ReportsRegisteredSourceWithUnsafeRules(t *testing.T) {
 		require.NoError(t, err)
 		versions = append(versions, &sagastore.Version{Destination: endpoint.Destination(spec), Version: 1})
 	}
-	_, err := f.Store.Registry.Register(t.Context(), versions)
+	_, err := f.Store.Definitions.Register(t.Context(), versions)
 	require.NoError(t, err)
 
 	finding := f.requireFinding(health.SourceRepeats)
@@ -35,7 +35,7 @@ func TestStatus_ReportsRegisteredSourceWithUnsafeRules(t *testing.T) {
 
 	corrected, err := sources.Parse("file.yaml", []byte(source+"unique_by: {Booked: $.try, Dropped: $.try, Ended: once}"))
 	require.NoError(t, err)
-	_, err = f.Store.Registry.RegisterSource(t.Context(), corrected)
+	_, err = f.Store.Definitions.RegisterSource(t.Context(), corrected)
 	require.NoError(t, err)
 	require.Empty(t, f.problems(health.SourceRepeats))
 }

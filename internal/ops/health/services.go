@@ -44,7 +44,7 @@ func checkServices(ctx context.Context, p *probe) error {
 		}
 	}
 	p.summarize("%d of %d ready", ready, len(p.instances))
-	versions, err := p.Store.Registry.Versions(ctx)
+	versions, err := p.Store.Definitions.Versions(ctx)
 	if err != nil {
 		return err
 	}

@@ -143,7 +143,7 @@ func requireSameMetrics(t *testing.T, b *bundle, findings []inspect.Finding) {
 	t.Helper()
 	ops := lifecycle.NewOps()
 	watcher := health.NewWatcher(b.cfg, func(json.RawMessage) {})
-	ops.Registry.MustRegister(watcher)
+	ops.Metrics.MustRegister(watcher)
 	_, err := watcher.RunOnce(t.Context())
 	require.NoError(t, err)
 	metrics := scrape(t, ops)

@@ -37,7 +37,7 @@ func newSourceFixture(t *testing.T, files ...string) *healthFixture {
 	for _, text := range files {
 		spec, err := sources.Parse("file.yaml", []byte(text))
 		require.NoError(t, err)
-		_, err = f.Store.Registry.RegisterSource(t.Context(), spec)
+		_, err = f.Store.Definitions.RegisterSource(t.Context(), spec)
 		require.NoError(t, err)
 	}
 	return f
@@ -135,7 +135,7 @@ func TestStatus_UsesMonitorResultsWithoutAccess(t *testing.T) {
 	require.NoError(t, os.WriteFile(path, []byte("postgres://u:secret@/db?host="+t.TempDir()), 0o600))
 	ops := lifecycle.NewOps()
 	watcher := health.NewWatcher(f.Config, ops.SetReport)
-	ops.Registry.MustRegister(watcher)
+	ops.Metrics.MustRegister(watcher)
 	_, err := watcher.RunOnce(t.Context())
 	require.NoError(t, err)
 	require.NoError(t, os.Remove(path))
@@ -178,7 +178,7 @@ func TestStatus_ReportsExternalTopic(t *testing.T) {
 	const coverage = "not audited: it is an external topic, so Ebb has no table to compare it with"
 	lastEvent := record.Timestamp.UTC().Format(time.DateTime)
 	require.Equal(t, "topic Trips, last event "+lastEvent+"Z, "+coverage+" unhealthy=false\n", f.source("trip"))
-	snapshot, err := health.ReadLag(t.Context(), f.Env, f.Store.Registry, f.KafkaClient)
+	snapshot, err := health.ReadLag(t.Context(), f.Env, f.Store.Definitions, f.KafkaClient)
 	require.NoError(t, err)
 	require.Empty(t, snapshot.Missing)
 	require.NotEmpty(t, snapshot.Lags)

@@ -19,7 +19,7 @@ func TestStatus_ReportsMissingWebhookWhileOutcomesAreOwed(t *testing.T) {
 	}{{"", false}, {webhook, false}, {"", true}, {webhook, false}, {"", true}, {"outcomes: none", false}, {"", false}} {
 		spec, err := sources.Parse("trip.yaml", []byte("aggregate: trip\ntopic: trips\n"+version.section))
 		require.NoError(t, err)
-		_, err = b.cfg.Store.Registry.RegisterSource(t.Context(), spec)
+		_, err = b.cfg.Store.Definitions.RegisterSource(t.Context(), spec)
 		require.NoError(t, err)
 		findings := text(b.status().Findings)
 		require.Equal(t, version.isMissing, strings.Contains(findings, "error webhook.missing"), "version %d: %s", i+1, findings)

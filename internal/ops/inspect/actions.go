@@ -24,7 +24,7 @@ func AvailableActions(ctx context.Context, cfg StatusConfig, id saga.ID) ([]expl
 	if a == nil {
 		return nil, fmt.Errorf("%w: %s", sagastore.ErrNoSaga, id)
 	}
-	labels, err := LabelsOf(ctx, cfg.Store.Registry)
+	labels, err := LabelsOf(ctx, cfg.Store.Definitions)
 	if err != nil {
 		return nil, err
 	}
@@ -39,7 +39,7 @@ func AvailableActions(ctx context.Context, cfg StatusConfig, id saga.ID) ([]expl
 	}
 	actions := explain.AllowedActions(v, labels, stored)
 	s := v.Saga
-	set, err := cfg.Store.Registry.Sources(ctx)
+	set, err := cfg.Store.Definitions.Sources(ctx)
 	if err != nil {
 		return nil, err
 	}
@@ -61,7 +61,7 @@ func AvailableActions(ctx context.Context, cfg StatusConfig, id saga.ID) ([]expl
 
 // CancelRejection returns why an operator cannot cancel an aggregate now, or "".
 func CancelRejection(ctx context.Context, cfg StatusConfig, key sagastore.Key) (string, error) {
-	set, err := cfg.Store.Registry.Sources(ctx)
+	set, err := cfg.Store.Definitions.Sources(ctx)
 	if err != nil {
 		return "", err
 	}

@@ -38,7 +38,7 @@ func TestAmounts_SameInEffectsAndPlans(t *testing.T) {
 				}
 			}
 			require.Equal(t, tt.want, holding)
-			labels, err := inspect.LabelsOf(t.Context(), in.Store.Registry)
+			labels, err := inspect.LabelsOf(t.Context(), in.Store.Definitions)
 			require.NoError(t, err)
 			for _, destination := range []string{"pay", "other"} {
 				whole, err := inspect.MovesWholeAmounts(t.Context(), in.Pool, []saga.ID{sagas[0].ID}, destination, labels)

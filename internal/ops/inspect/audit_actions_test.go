@@ -29,7 +29,7 @@ var actionArguments = map[string]int{
 var computedActions = map[string][]string{
 	"operator.go what": nil, "operator_bulk.go action": nil, "operator_pause.go action": nil, "deadletters.go action": nil,
 	"operator_conflict.go what":           {"accept late failure of", "accept late success of"},
-	"registry.go verb":                    {"add source", "change source", "remove source"},
+	"definitions.go verb":                 {"add source", "change source", "remove source"},
 	"purger_unsettled.go acceptLoss":      {"accept loss"},
 	"deadletters_held_decision.go action": {"release 1 and dismiss 1 held events"},
 	"operation.go action":                 {"pause operation", "resume operation", "stop operation"},

@@ -161,7 +161,7 @@ func TestCauses(t *testing.T) {
 			in.addQuietDestination()
 			tt.history(in)
 
-			causes, err := inspect.Causes(t.Context(), in.Pool, in.Store.Registry)
+			causes, err := inspect.Causes(t.Context(), in.Pool, in.Store.Definitions)
 			require.NoError(t, err)
 			require.Len(t, causes, 1)
 			require.Equal(t, "pay", causes[0].Impact.Destination)

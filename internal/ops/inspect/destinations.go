@@ -34,7 +34,7 @@ func Destinations(ctx context.Context, cfg StatusConfig) ([]Destination, error) 
 	if err != nil {
 		return nil, err
 	}
-	versions, err := cfg.Store.Registry.Versions(ctx) // read last, so that it includes every destination in states
+	versions, err := cfg.Store.Definitions.Versions(ctx) // read last, so that it includes every destination in states
 	if err != nil {
 		return nil, err
 	}
@@ -66,11 +66,11 @@ type DestinationDetail struct {
 // DestinationByName returns a destination, even a removed one. It may return an error of
 // CheckDestination.
 func DestinationByName(ctx context.Context, cfg StatusConfig, name string) (DestinationDetail, error) {
-	v, err := latestVersion(ctx, cfg.Store.Registry, name)
+	v, err := latestVersion(ctx, cfg.Store.Definitions, name)
 	if err != nil {
 		return DestinationDetail{}, err
 	}
-	causes, err := Causes(ctx, cfg.Pool, cfg.Store.Registry)
+	causes, err := Causes(ctx, cfg.Pool, cfg.Store.Definitions)
 	if err != nil {
 		return DestinationDetail{}, err
 	}
@@ -93,12 +93,12 @@ func DestinationByName(ctx context.Context, cfg StatusConfig, name string) (Dest
 // CheckDestination returns sagastore.ErrNoDestination, with the most similar name, unless the
 // destination has ever been registered.
 func CheckDestination(ctx context.Context, store *sagastore.Store, name string) error {
-	_, err := latestVersion(ctx, store.Registry, name)
+	_, err := latestVersion(ctx, store.Definitions, name)
 	return err
 }
 
-func latestVersion(ctx context.Context, registry *sagastore.Registry, name string) (*sagastore.Version, error) {
-	versions, err := registry.Versions(ctx)
+func latestVersion(ctx context.Context, definitions *sagastore.Definitions, name string) (*sagastore.Version, error) {
+	versions, err := definitions.Versions(ctx)
 	if err != nil {
 		return nil, err
 	}

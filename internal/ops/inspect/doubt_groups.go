@@ -32,12 +32,12 @@ func (im *Impact) SuitsSheet() bool {
 
 // sortDoubts reorders the findings about calls in doubt among themselves, into the order in which the calls run. An answer
 // can put later steps in doubt, so in any other order, an operator would have to return to a destination.
-func sortDoubts(ctx context.Context, registry *sagastore.Registry, findings []Finding) error {
+func sortDoubts(ctx context.Context, definitions *sagastore.Definitions, findings []Finding) error {
 	doubts := slices.DeleteFunc(slices.Clone(findings), func(f Finding) bool { return !f.Impact.inDoubt })
 	if len(doubts) < 2 {
 		return nil
 	}
-	versions, err := registry.Versions(ctx)
+	versions, err := definitions.Versions(ctx)
 	if err != nil {
 		return err
 	}

@@ -28,11 +28,11 @@ type eventMasks struct {
 }
 
 func loadEventMasks(ctx context.Context, store *sagastore.Store) (eventMasks, error) {
-	m, err := loadMasks(ctx, store.Registry)
+	m, err := loadMasks(ctx, store.Definitions)
 	if err != nil {
 		return eventMasks{}, err
 	}
-	set, err := store.Registry.Sources(ctx)
+	set, err := store.Definitions.Sources(ctx)
 	return eventMasks{masks: m, store: store, sources: set, paths: map[string][]config.Path{}}, err
 }
 

@@ -23,14 +23,14 @@ func Details(ctx context.Context, db Database, store *sagastore.Store, brief boo
 	if err != nil {
 		return err
 	}
-	masked, err := loadMasks(ctx, store.Registry)
+	masked, err := loadMasks(ctx, store.Definitions)
 	if err != nil {
 		return err
 	}
 	for _, v := range sagas {
 		for i := range v.Steps {
 			t := &v.Steps[i]
-			version, err := store.Registry.VersionOf(ctx, t.Dest, t.SpecVersion)
+			version, err := store.Definitions.VersionOf(ctx, t.Dest, t.SpecVersion)
 			t.StepDetails = masked.show(stored[stepKey{v.ID, t.Dest, t.Dir.String()}], t.Dest, version)
 			if err == nil {
 				t.MaxAttempts = version.Rules.MaxAttempts

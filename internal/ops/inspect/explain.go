@@ -24,7 +24,7 @@ func Explain(ctx context.Context, db Database, store *sagastore.Store, sagas []s
 	if !slices.ContainsFunc(sagas, sagastore.SagaView.Unfinished) {
 		return explainWith(ctx, db, store, nil, sagas)
 	}
-	causes, err := Causes(ctx, db, store.Registry)
+	causes, err := Causes(ctx, db, store.Definitions)
 	if err != nil {
 		return err
 	}
@@ -32,7 +32,7 @@ func Explain(ctx context.Context, db Database, store *sagastore.Store, sagas []s
 }
 
 func explainWith(ctx context.Context, db Database, store *sagastore.Store, causes []Finding, sagas []sagastore.SagaView) error {
-	words, err := loadVocabulary(ctx, store.Registry)
+	words, err := loadVocabulary(ctx, store.Definitions)
 	if err != nil {
 		return err
 	}
@@ -48,7 +48,7 @@ func explainWith(ctx context.Context, db Database, store *sagastore.Store, cause
 		MissingUndoValues: map[saga.ID]map[string]string{},
 	}
 	if slices.ContainsFunc(sagas, explain.NeedsAttention) {
-		around.Sources, err = store.Registry.Sources(ctx)
+		around.Sources, err = store.Definitions.Sources(ctx)
 		if err != nil {
 			return err
 		}

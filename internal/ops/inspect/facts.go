@@ -100,7 +100,7 @@ func HasTotal(set sources.Set, source string) bool { return !set.Get(source).Amo
 
 // markTotals sets [Impact.HasTotal] for each cause.
 func markTotals(ctx context.Context, cfg StatusConfig, causes []Finding) error {
-	set, err := cfg.Store.Registry.Sources(ctx)
+	set, err := cfg.Store.Definitions.Sources(ctx)
 	if err != nil {
 		return err
 	}

@@ -198,7 +198,7 @@ func (f Filter) Compile(ctx context.Context, cfg StatusConfig, lookup Lookup) (P
 	if !f.selectsFailure() {
 		return p, nil
 	}
-	p.words, err = loadVocabulary(ctx, cfg.Store.Registry)
+	p.words, err = loadVocabulary(ctx, cfg.Store.Definitions)
 	if err != nil {
 		return Predicate{}, err
 	}

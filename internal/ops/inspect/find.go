@@ -253,7 +253,7 @@ func (a *Explanation) addOperation(ctx context.Context, cfg StatusConfig, id str
 // explainDeadLetter describes the latest open dead letter whose key is ref, or the ID in TYPE/ID.
 func explainDeadLetter(ctx context.Context, cfg StatusConfig, ref string) (a Explanation, err error) {
 	var l DeadLetter
-	set, err := cfg.Store.Registry.Sources(ctx)
+	set, err := cfg.Store.Definitions.Sources(ctx)
 	if err != nil {
 		return a, err
 	}

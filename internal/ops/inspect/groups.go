@@ -46,7 +46,7 @@ ORDER BY 2, 3, 4, 5, 6, 1 DESC`
 // stepGroups reports the aggregates that require operator action, and those whose calls keep failing or
 // stay in doubt. It omits those that one of the destinations' causes covers.
 func stepGroups(ctx context.Context, cfg StatusConfig, causes []Finding) ([]Finding, error) {
-	words, err := loadVocabulary(ctx, cfg.Store.Registry)
+	words, err := loadVocabulary(ctx, cfg.Store.Definitions)
 	if err != nil {
 		return nil, err
 	}
@@ -73,7 +73,7 @@ func stepGroups(ctx context.Context, cfg StatusConfig, causes []Finding) ([]Find
 
 // StoppedCauses returns the causes of the aggregates that need action, largest first.
 func StoppedCauses(ctx context.Context, cfg StatusConfig) ([]Finding, error) {
-	causes, err := Causes(ctx, cfg.Pool, cfg.Store.Registry)
+	causes, err := Causes(ctx, cfg.Pool, cfg.Store.Definitions)
 	if err != nil {
 		return nil, err
 	}

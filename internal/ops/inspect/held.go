@@ -84,7 +84,7 @@ func (l *FullDeadLetter) addHeld(ctx context.Context, store *sagastore.Store) er
 			l.Size = len(e.Body)
 		}
 	}
-	set, err := store.Registry.Sources(ctx)
+	set, err := store.Definitions.Sources(ctx)
 	if err != nil {
 		return err
 	}

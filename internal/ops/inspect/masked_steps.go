@@ -39,7 +39,7 @@ func (m masks) steps(ctx context.Context, db Database, store *sagastore.Store, i
 	for _, c := range calls {
 		files := []*sagastore.Version{m.latest[c.Destination]}
 		for _, n := range c.Versions {
-			pinned, err := store.Registry.VersionOf(ctx, c.Destination, n)
+			pinned, err := store.Definitions.VersionOf(ctx, c.Destination, n)
 			if err != nil && !errors.Is(err, sagastore.ErrUnknownVersion) { // apply rejects a nil version
 				return nil, err
 			}

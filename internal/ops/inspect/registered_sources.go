@@ -66,7 +66,7 @@ func SourceByName(ctx context.Context, cfg StatusConfig, name string) (SourceDet
 	if !slices.Contains(set.Active(), v) {
 		return SourceDetail{}, fmt.Errorf("%w: %q", sagastore.ErrNoSource, name)
 	}
-	versions, err := cfg.Store.Registry.Versions(ctx)
+	versions, err := cfg.Store.Definitions.Versions(ctx)
 	if err != nil {
 		return SourceDetail{}, err
 	}

@@ -110,12 +110,12 @@ func storable(text string) bool { return utf8.ValidString(text) && !strings.Cont
 
 // AggregateTypes returns the sorted aggregate types of all past and present sources and
 // destinations.
-func AggregateTypes(ctx context.Context, registry *sagastore.Registry) ([]string, error) {
-	versions, err := registry.Versions(ctx)
+func AggregateTypes(ctx context.Context, definitions *sagastore.Definitions) ([]string, error) {
+	versions, err := definitions.Versions(ctx)
 	if err != nil {
 		return nil, err
 	}
-	set, err := registry.Sources(ctx)
+	set, err := definitions.Sources(ctx)
 	var types []string
 	for _, v := range versions {
 		types = append(types, v.Aggregate)
@@ -130,7 +130,7 @@ func AggregateTypes(ctx context.Context, registry *sagastore.Registry) ([]string
 // CheckSource returns sagastore.ErrNoSource unless name is empty or a known aggregate type, so that
 // a typo in a filter is not reported as an empty result.
 func CheckSource(ctx context.Context, store *sagastore.Store, name string) error {
-	types, err := AggregateTypes(ctx, store.Registry)
+	types, err := AggregateTypes(ctx, store.Definitions)
 	if err != nil {
 		return err
 	}
@@ -142,7 +142,7 @@ func CheckSource(ctx context.Context, store *sagastore.Store, name string) error
 
 // splitReference returns the types that a reference to an aggregate can have, and its ID.
 func splitReference(ctx context.Context, store *sagastore.Store, ref string) (types []string, id string, err error) {
-	types, err = AggregateTypes(ctx, store.Registry)
+	types, err = AggregateTypes(ctx, store.Definitions)
 	if err != nil {
 		return nil, "", err
 	}
@@ -184,7 +184,7 @@ func bySagaID(ctx context.Context, cfg StatusConfig, ref string) ([]Target, erro
 }
 
 func byEventID(ctx context.Context, cfg StatusConfig, ref string) ([]Target, error) {
-	types, err := AggregateTypes(ctx, cfg.Store.Registry)
+	types, err := AggregateTypes(ctx, cfg.Store.Definitions)
 	if err != nil {
 		return nil, err
 	}
@@ -211,7 +211,7 @@ func byCallKey(ctx context.Context, cfg StatusConfig, ref string) ([]Target, err
 	if err != nil {
 		return nil, nil
 	}
-	versions, err := cfg.Store.Registry.Versions(ctx)
+	versions, err := cfg.Store.Definitions.Versions(ctx)
 	if err != nil {
 		return nil, err
 	}

@@ -70,7 +70,7 @@ func StepResponses(ctx context.Context, db Database, store *sagastore.Store, ids
 	if err != nil {
 		return nil, fmt.Errorf("read responses: %w", err)
 	}
-	m, err := loadMasks(ctx, store.Registry)
+	m, err := loadMasks(ctx, store.Definitions)
 	if err != nil {
 		return nil, err
 	}
@@ -80,7 +80,7 @@ func StepResponses(ctx context.Context, db Database, store *sagastore.Store, ids
 	}
 	out := map[StepResult]StepResponse{}
 	for key, c := range stored {
-		pinned, err := store.Registry.VersionOf(ctx, c.Destination, c.Version)
+		pinned, err := store.Definitions.VersionOf(ctx, c.Destination, c.Version)
 		if err != nil {
 			return nil, err
 		}

@@ -74,7 +74,7 @@ func (f *Finding) addErrorsBeforePause(ctx context.Context, cfg StatusConfig) er
 	if f.Code != DestinationPaused {
 		return nil
 	}
-	words, err := loadVocabulary(ctx, cfg.Store.Registry)
+	words, err := loadVocabulary(ctx, cfg.Store.Definitions)
 	if err != nil {
 		return err
 	}

@@ -38,7 +38,7 @@ func newTwoSources(t *testing.T, key, redact string) twoSources {
 		spec, err := sources.Parse("source.yaml", fmt.Appendf(nil,
 			"{aggregate: %s, topic: %[1]ss, created_by: placed, amount: $.sum, currency: $.in, customer: $.guest, search: $.ref}", name))
 		require.NoError(t, err)
-		_, err = store.Registry.RegisterSource(t.Context(), spec)
+		_, err = store.Definitions.RegisterSource(t.Context(), spec)
 		require.NoError(t, err)
 		_, err = storetest.Add(t.Context(), store, []sagastore.Destination{{
 			Name: name, Hash: name, Aggregate: name, EventTypes: []string{"placed", "moved"}, Rules: saga.Rules{MaxAttempts: 1},

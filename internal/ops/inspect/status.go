@@ -98,7 +98,7 @@ func ReadWork(ctx context.Context, cfg StatusConfig) (Work, error) {
 // ReadBlockedWork is like [ReadWork], but leaves Sagas and Notes empty. Those sum up the sagas that have finished recently,
 // which is most of the cost while nothing is blocked.
 func ReadBlockedWork(ctx context.Context, cfg StatusConfig) (w Work, err error) {
-	causes, err := Causes(ctx, cfg.Pool, cfg.Store.Registry)
+	causes, err := Causes(ctx, cfg.Pool, cfg.Store.Definitions)
 	if err != nil {
 		return w, err
 	}
@@ -113,7 +113,7 @@ func ReadBlockedWork(ctx context.Context, cfg StatusConfig) (w Work, err error) 
 		w.Blocked = append(w.Blocked, found...)
 	}
 	slices.SortStableFunc(w.Blocked, func(x, y Finding) int { return cmp.Compare(y.Impact.Aggregates, x.Impact.Aggregates) })
-	if err := sortDoubts(ctx, cfg.Store.Registry, w.Blocked); err != nil {
+	if err := sortDoubts(ctx, cfg.Store.Definitions, w.Blocked); err != nil {
 		return w, err
 	}
 	if err := markTotals(ctx, cfg, w.Blocked); err != nil {
@@ -212,7 +212,7 @@ func waitingAggregates(ctx context.Context, cfg StatusConfig, causes []Finding) 
 
 // DestinationStates returns only [Work.Destinations].
 func DestinationStates(ctx context.Context, cfg StatusConfig) ([]DestinationState, error) {
-	causes, err := Causes(ctx, cfg.Pool, cfg.Store.Registry)
+	causes, err := Causes(ctx, cfg.Pool, cfg.Store.Definitions)
 	if err != nil {
 		return nil, err
 	}
@@ -222,7 +222,7 @@ func DestinationStates(ctx context.Context, cfg StatusConfig) ([]DestinationStat
 // readDestinationStates returns the destinations that receive events or still have unfinished
 // steps.
 func readDestinationStates(ctx context.Context, cfg StatusConfig, causes []Finding) ([]DestinationState, error) {
-	versions, err := cfg.Store.Registry.Versions(ctx)
+	versions, err := cfg.Store.Definitions.Versions(ctx)
 	if err != nil {
 		return nil, err
 	}

@@ -104,7 +104,7 @@ func (h *history) repeatCreate() {
 	h.Helper()
 	spec, err := sources.Parse("order.yaml", []byte(testkit.OrderSourceFile+"unique_by: { OrderCreated: $.reference }"))
 	require.NoError(h, err)
-	_, err = h.store.Registry.RegisterSource(h.Context(), spec)
+	_, err = h.store.Definitions.RegisterSource(h.Context(), spec)
 	require.NoError(h, err)
 	for version := int64(1); version <= 2; version++ {
 		h.ingest(sagastore.Event{

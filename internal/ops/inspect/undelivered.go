@@ -42,7 +42,7 @@ const undeliveredSQL = `SELECT ` + deadLetterColumns + `, headers, value, aggreg
 // findUndelivered returns the most important undelivered event of each aggregate that has one. That is its first
 // cancel, or else its first event.
 func findUndelivered(ctx context.Context, cfg StatusConfig, keys []sagastore.Key) (map[sagastore.Key]undelivered, error) {
-	set, err := cfg.Store.Registry.Sources(ctx)
+	set, err := cfg.Store.Definitions.Sources(ctx)
 	if err != nil {
 		return nil, err
 	}

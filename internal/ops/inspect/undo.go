@@ -30,7 +30,7 @@ FROM ebb.requests WHERE saga_id = ANY ($1::uuid[]) AND direction = 'undo'
 // run has rendered, replace the stored ones.
 func Undos(ctx context.Context, db Database, store *sagastore.Store, sagas []saga.ID, planned map[Call]*sagastore.CorrectedUndo,
 ) (map[Call]string, error) {
-	masked, err := loadMasks(ctx, store.Registry)
+	masked, err := loadMasks(ctx, store.Definitions)
 	if err != nil {
 		return nil, err
 	}
@@ -58,7 +58,7 @@ func Undos(ctx context.Context, db Database, store *sagastore.Store, sagas []sag
 	}
 	out := map[Call]string{}
 	for _, r := range list {
-		version, err := store.Registry.VersionOf(ctx, r.Destination, r.version)
+		version, err := store.Definitions.VersionOf(ctx, r.Destination, r.version)
 		if err != nil {
 			return nil, err
 		}

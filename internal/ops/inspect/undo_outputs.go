@@ -37,7 +37,7 @@ func (a *Explanation) addUndoOutputs(ctx context.Context, cfg StatusConfig, saga
 	if err != nil {
 		return err
 	}
-	labels, err := LabelsOf(ctx, cfg.Store.Registry)
+	labels, err := LabelsOf(ctx, cfg.Store.Definitions)
 	if err != nil {
 		return err
 	}

@@ -27,7 +27,7 @@ func unmentionedEvents(ctx context.Context, cfg StatusConfig, _ []Finding) ([]Fi
 	if len(counts) == 0 {
 		return nil, nil
 	}
-	set, err := cfg.Store.Registry.Sources(ctx)
+	set, err := cfg.Store.Definitions.Sources(ctx)
 	if err != nil {
 		return nil, err
 	}
@@ -49,8 +49,8 @@ func unmentionedFinding(cfg StatusConfig, source *sources.Version, counts []saga
 	for _, c := range counts {
 		events += c.Events
 		name := fmt.Sprintf("%d with %s", c.Events, c.Describe(source.Spec))
-		if cfg.Store.Registry.Handles(c.Source, c.EventName) {
-			name += " (" + describeHandling(cfg.Store.Registry, source, c.Type) + ")"
+		if cfg.Store.Definitions.Handles(c.Source, c.EventName) {
+			name += " (" + describeHandling(cfg.Store.Definitions, source, c.Type) + ")"
 		}
 		names = append(names, name)
 	}
@@ -76,7 +76,7 @@ func unmentionedAdvice(cfg StatusConfig, source *sources.Version, counts []sagas
 	topic := source.Topic(cfg.Namespace)
 	var changes []string
 	for _, c := range counts {
-		isChange := cfg.Store.Registry.Handles(c.Source, c.EventName) && sagastore.EventKindOf(source.Spec, c.Type) == saga.Change
+		isChange := cfg.Store.Definitions.Handles(c.Source, c.EventName) && sagastore.EventKindOf(source.Spec, c.Type) == saga.Change
 		if isChange && !slices.Contains(changes, c.Type) {
 			changes = append(changes, c.Type)
 		}
@@ -96,8 +96,8 @@ func unmentionedAdvice(cfg StatusConfig, source *sources.Version, counts []sagas
 
 // describeHandling says what the latest files do with an event type. It also says what they do not, because a rename
 // that is corrected in only some files would otherwise go unnoticed.
-func describeHandling(registry *sagastore.Registry, source *sources.Version, eventType string) string {
-	subscribers, others := registry.Subscribers(source.Aggregate, eventType)
+func describeHandling(definitions *sagastore.Definitions, source *sources.Version, eventType string) string {
+	subscribers, others := definitions.Subscribers(source.Aggregate, eventType)
 	if slices.Contains(source.CanceledBy, eventType) {
 		return "now a cancel"
 	}

@@ -30,7 +30,7 @@ func explainUnstored(ctx context.Context, cfg StatusConfig, ref string) (a Expla
 	if ref == "" || !storable(ref) {
 		return a, nil, nil
 	}
-	set, err := cfg.Store.Registry.Sources(ctx)
+	set, err := cfg.Store.Definitions.Sources(ctx)
 	if err != nil {
 		return a, nil, err
 	}
@@ -80,7 +80,7 @@ func (a *Explanation) addUnstored(ctx context.Context, cfg StatusConfig) error {
 	if len(own) == 0 && !slices.ContainsFunc(unmentioned, func(c sagastore.Unmentioned) bool { return c.Source == a.Aggregate }) {
 		return nil
 	}
-	set, err := cfg.Store.Registry.Sources(ctx)
+	set, err := cfg.Store.Definitions.Sources(ctx)
 	if err != nil {
 		return err
 	}
@@ -164,7 +164,7 @@ func (s *originSearch) readTrace(ctx context.Context, seen sighting) (t trace, e
 	if t.stored || seen.inTopic() {
 		return t, nil
 	}
-	set, err := s.Store.Registry.Sources(ctx)
+	set, err := s.Store.Definitions.Sources(ctx)
 	if err != nil {
 		return t, err
 	}
@@ -189,7 +189,7 @@ func (s *originSearch) fateOf(seen sighting, t trace, known cdc.Gaps) fate {
 		return fate{why: "was held by a recovery, and an operator chose never to send it", expected: true}
 	case t.undone:
 		return fate{why: "had no destination, and needs no replay: its " + wording.Noun(source) + " has been canceled or undone", expected: true}
-	case s.Store.Registry.Excuses(source, name):
+	case s.Store.Definitions.Excuses(source, name):
 		return fate{why: "needs no delivery: it is listed under ignore in " + s.source.File + ", or belongs to another source", expected: true}
 	case !seen.inTopic() && len(known) > 0:
 		return fate{
@@ -210,11 +210,11 @@ func (s *originSearch) fateOf(seen sighting, t trace, known cdc.Gaps) fate {
 		}
 	case seen.label.CreatedAt.Before(t.horizon):
 		return fate{why: "is older than the retention period, so Ebb has no record of it", expected: true}
-	case s.Store.Registry.Delivers(source, seen.label, seen.topicID), s.Store.Registry.IsUnmentioned(source, seen.label, seen.topicID):
+	case s.Store.Definitions.Delivers(source, seen.label, seen.topicID), s.Store.Definitions.IsUnmentioned(source, seen.label, seen.topicID):
 		return fate{why: "is in Kafka, but no consumer has read it yet", next: status}
 	}
 	f := fate{why: "was written before its source, or a file that handles its type, was added", expected: true}
-	if subscribers, _ := s.Store.Registry.Subscribers(source, name.Type); len(subscribers) > 0 {
+	if subscribers, _ := s.Store.Definitions.Subscribers(source, name.Type); len(subscribers) > 0 {
 		at := seen.label.CreatedAt
 		f.next = suggest.Run(suggest.Replay(subscribers[0], at, at).DryRun())
 	}

@@ -38,9 +38,9 @@ func TestWhy_ExplainsEventsThatAreNotStored(t *testing.T) {
 	apply := func(keys string) *sources.Version {
 		spec, err := sources.Parse("order.yaml", []byte("aggregate: order\noutbox: {table: public.messages}\ncreated_by: placed\n"+keys))
 		require.NoError(t, err)
-		_, err = store.Registry.RegisterSource(ctx, spec)
+		_, err = store.Definitions.RegisterSource(ctx, spec)
 		require.NoError(t, err)
-		set, err := store.Registry.Sources(ctx)
+		set, err := store.Definitions.Sources(ctx)
 		require.NoError(t, err)
 		return set.Get("order")
 	}

@@ -228,7 +228,7 @@ func (j *job) checkDrained(ctx context.Context, admin *kadm.Client, topic string
 	if err != nil {
 		return err
 	}
-	versions, err := j.Store.Registry.Versions(ctx)
+	versions, err := j.Store.Definitions.Versions(ctx)
 	if err != nil {
 		return err
 	}

@@ -112,7 +112,7 @@ func Apply(ctx context.Context, cfg Config, spec *sources.Spec) Result {
 		if err != nil {
 			return sagastore.Change{}, err
 		}
-		change, err := cfg.Store.Registry.RegisterSource(ctx, spec)
+		change, err := cfg.Store.Definitions.RegisterSource(ctx, spec)
 		if err != nil {
 			return change, err
 		}

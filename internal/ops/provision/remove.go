@@ -53,7 +53,7 @@ func Remove(ctx context.Context, cfg Config, aggregate string, force bool) (*sou
 	}
 	removed := &sources.Version{Spec: j.spec, Number: j.previous.Number, Removed: true}
 	if j.active() {
-		change, err := cfg.Store.Registry.RemoveSource(ctx, aggregate)
+		change, err := cfg.Store.Definitions.RemoveSource(ctx, aggregate)
 		if err != nil {
 			return nil, err
 		}

@@ -52,7 +52,7 @@ func (b *team) source(name, keys string) {
 		VALUES ($1, 1, '', '', $1, '{placed,changed}', '{"Idempotency":"same_response"}', 'epoch') ON CONFLICT DO NOTHING`, name)
 	spec, err := sources.Parse(name+".yaml", fmt.Appendf(nil, "aggregate: %s\ntopic: %[1]s.events\n%s", name, keys))
 	require.NoError(b.t, err)
-	_, err = b.store.Registry.RegisterSource(b.t.Context(), spec)
+	_, err = b.store.Definitions.RegisterSource(b.t.Context(), spec)
 	require.NoError(b.t, err)
 }
 

@@ -20,26 +20,26 @@ import (
 
 // Ops holds a service's metrics and readiness checks. Create it with NewOps.
 type Ops struct {
-	// Registry holds the service's metrics.
-	Registry *prometheus.Registry
+	// Metrics holds the service's metrics.
+	Metrics *prometheus.Registry
 	// Loops holds the service's loops. One that is stuck fails /healthz. One that returns errors does
 	// not, or an outage of the database would restart every process.
-	Loops loop.Registry
+	Loops loop.Tracker
 
 	mu     sync.Mutex
 	checks map[string]func(ctx context.Context) error
 	report json.RawMessage
 
-	changed chan struct{}
-	ready   cached[map[string]string]
-	metrics cached[[]*dto.MetricFamily]
+	changed  chan struct{}
+	ready    cached[map[string]string]
+	gathered cached[[]*dto.MetricFamily]
 }
 
 // NewOps returns an Ops with Go runtime, process, readiness and loop metrics registered.
 func NewOps() *Ops {
-	o := &Ops{Registry: prometheus.NewRegistry(), checks: map[string]func(context.Context) error{}, changed: make(chan struct{}, 1)}
-	o.Registry.MustRegister(collectors.NewGoCollector(), collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}), readiness{o})
-	o.Registry.MustRegister(&o.Loops)
+	o := &Ops{Metrics: prometheus.NewRegistry(), checks: map[string]func(context.Context) error{}, changed: make(chan struct{}, 1)}
+	o.Metrics.MustRegister(collectors.NewGoCollector(), collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}), readiness{o})
+	o.Metrics.MustRegister(&o.Loops)
 	return o
 }
 
@@ -98,8 +98,8 @@ func (o *Ops) Handler() http.Handler {
 	mux := http.NewServeMux()
 	o.route(mux, func(checks map[string]string) any { return checks })
 	mux.Handle("GET /metrics", promhttp.HandlerFor(prometheus.GathererFunc(func() ([]*dto.MetricFamily, error) {
-		return o.metrics.get(o.Registry.Gather)
-	}), promhttp.HandlerOpts{Registry: o.Registry}))
+		return o.gathered.get(o.Metrics.Gather)
+	}), promhttp.HandlerOpts{Registry: o.Metrics}))
 	return mux
 }
 

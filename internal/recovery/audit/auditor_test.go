@@ -334,7 +334,7 @@ func TestAuditor_SharesWorkAndIsolatesSources(t *testing.T) {
 	text := fmt.Appendf(nil, "aggregate: a\noutbox: {table: public.a, database: '${file:%s2}'}", s.dsnFile)
 	unreachable, err := sources.Parse("a.yaml", text)
 	require.NoError(t, err)
-	_, err = s.store.Registry.RegisterSource(t.Context(), unreachable)
+	_, err = s.store.Definitions.RegisterSource(t.Context(), unreachable)
 	require.NoError(t, err)
 
 	s.deliver("a", "b", "c", "d")
@@ -347,7 +347,7 @@ func TestAuditor_SharesWorkAndIsolatesSources(t *testing.T) {
 	for range 2 {
 		a, err := audit.New(s.cfg, 50*time.Millisecond)
 		require.NoError(t, err)
-		running.Go(func() { a.Run(ctx, s.store.Registry.SourceFollower()) })
+		running.Go(func() { a.Run(ctx, s.store.Definitions.SourceFollower()) })
 	}
 	testkit.Eventually(t, func() (bool, string) { return len(s.gaps()) > 0, "no gap" })
 	require.Equal(t, []string{"lost"}, s.gaps().Of(source)[0].Aggregates)

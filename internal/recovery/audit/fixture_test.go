@@ -111,7 +111,7 @@ func (s *service) parse(fields string) *sources.Spec {
 
 func (s *service) register(spec *sources.Spec) {
 	s.t.Helper()
-	_, err := s.store.Registry.RegisterSource(s.t.Context(), spec)
+	_, err := s.store.Definitions.RegisterSource(s.t.Context(), spec)
 	require.NoError(s.t, err)
 	s.spec = spec
 }

@@ -125,7 +125,7 @@ func mayPreclude(earlier, r row, spec *sources.Spec) bool {
 
 // findPredecessors returns the other sources that have read the source's rows, and have had a destination for them.
 func (s *sourceStream) findPredecessors(ctx context.Context) ([]sources.Predecessor, error) {
-	versions, err := s.cfg.Store.Registry.Versions(ctx)
+	versions, err := s.cfg.Store.Definitions.Versions(ctx)
 	if err != nil {
 		return nil, err
 	}

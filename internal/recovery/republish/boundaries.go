@@ -128,7 +128,7 @@ func (p *Plan) setBoundaries(all boundaries, topic topics.Topic) {
 
 // loadBoundaries sets the boundaries of the report's plan.
 func (s *sourceStream) loadBoundaries(ctx context.Context) error {
-	versions, err := s.cfg.Store.Registry.Versions(ctx)
+	versions, err := s.cfg.Store.Definitions.Versions(ctx)
 	if err != nil {
 		return err
 	}

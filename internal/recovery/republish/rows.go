@@ -144,7 +144,7 @@ func (c Config) lostPeriod(ctx context.Context, source string) (sagastore.LostPe
 
 // usedTypes returns the event types that a destination or a rule of the source names.
 func (s *sourceStream) usedTypes(ctx context.Context) ([]string, error) {
-	versions, err := s.cfg.Store.Registry.Versions(ctx)
+	versions, err := s.cfg.Store.Definitions.Versions(ctx)
 	if err != nil {
 		return nil, err
 	}

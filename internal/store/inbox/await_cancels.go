@@ -34,7 +34,7 @@ func AwaitCancels(ctx context.Context, env process.Env, store *sagastore.Store, 
 	var readers []sagastore.Subscription
 	var observed map[string]topics.Topic
 	err = retry(ctx, func() (err error) {
-		readers, err = subscriptionsOf(ctx, store.Registry, group, env.Namespace.CancelGroup(source))
+		readers, err = subscriptionsOf(ctx, store.Definitions, group, env.Namespace.CancelGroup(source))
 		if err != nil {
 			return err
 		}
@@ -51,7 +51,7 @@ func AwaitCancels(ctx context.Context, env process.Env, store *sagastore.Store, 
 func awaitStreamed(ctx context.Context, env process.Env, store *sagastore.Store, source string) error {
 	var oldMark time.Time // any later mark is taken after the call, whatever the source's clock says
 	return retry(ctx, func() error {
-		set, err := store.Registry.Sources(ctx)
+		set, err := store.Definitions.Sources(ctx)
 		if err != nil {
 			return err
 		}
@@ -73,8 +73,8 @@ func awaitStreamed(ctx context.Context, env process.Env, store *sagastore.Store,
 }
 
 // subscriptionsOf returns the subscriptions of the given groups, or an error if none has one.
-func subscriptionsOf(ctx context.Context, registry *sagastore.Registry, groups ...string) ([]sagastore.Subscription, error) {
-	all, err := registry.Subscriptions(ctx)
+func subscriptionsOf(ctx context.Context, definitions *sagastore.Definitions, groups ...string) ([]sagastore.Subscription, error) {
+	all, err := definitions.Subscriptions(ctx)
 	if err != nil {
 		return nil, err
 	}

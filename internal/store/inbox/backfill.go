@@ -30,7 +30,7 @@ const backfillBatchSize = 1000
 // Backfill stores the destination's missing events in the given time range so that a replay can
 // select them. It returns the number stored.
 func (t Topic) Backfill(ctx context.Context, destination *sagastore.Version, from, until time.Time) (stored int, err error) {
-	set, err := t.Store.Registry.Sources(ctx)
+	set, err := t.Store.Definitions.Sources(ctx)
 	if err != nil {
 		return 0, err
 	}
@@ -96,7 +96,7 @@ func (t Topic) ignoredCancels(ctx context.Context, m Mapping, mark *sagastore.Wa
 		e.Origin.TopicID = mark.TopicID
 		e.Payload = nil
 		known := latest[e.Aggregate]
-		if t.Store.Registry.KindOf(e) != saga.Canceling && (known == nil || known.ID != e.ID && precedes(known, e)) {
+		if t.Store.Definitions.KindOf(e) != saga.Canceling && (known == nil || known.ID != e.ID && precedes(known, e)) {
 			latest[e.Aggregate] = e
 		}
 		return nil

@@ -59,7 +59,7 @@ func (h *hotel) applySource(keys string) {
 	h.t.Helper()
 	spec, err := sources.Parse("booking.yaml", []byte(hotelSource+keys))
 	require.NoError(h.t, err)
-	_, err = h.store.Registry.RegisterSource(h.t.Context(), spec)
+	_, err = h.store.Definitions.RegisterSource(h.t.Context(), spec)
 	require.NoError(h.t, err)
 }
 
@@ -95,7 +95,7 @@ func (h *hotel) client() *kgo.Client {
 func (h *hotel) read(name string) {
 	h.t.Helper()
 	ctx := h.t.Context()
-	set, err := h.store.Registry.Sources(ctx)
+	set, err := h.store.Definitions.Sources(ctx)
 	require.NoError(h.t, err)
 	records, err := topicread.All(ctx, h.client(), h.topic)
 	require.NoError(h.t, err)

@@ -45,7 +45,7 @@ func (f *Follower) Run(ctx context.Context) error {
 	var failures loop.Failure
 	for ctx.Err() == nil {
 		var source *sources.Version
-		for set := range f.Store.Registry.SourceFollower().Follow(ctx) {
+		for set := range f.Store.Definitions.SourceFollower().Follow(ctx) {
 			var err error
 			source, err = f.prepare(ctx, set.Get(f.Aggregate))
 			f.blocked.Store(&err)
@@ -104,7 +104,7 @@ func (f *Follower) read(ctx context.Context, source *sources.Version) error {
 		defer stop()
 		done <- f.Read(reading, source)
 	}()
-	for set := range f.Store.Registry.SourceFollower().Follow(reading) {
+	for set := range f.Store.Definitions.SourceFollower().Follow(reading) {
 		if !set.IsLatest(source) {
 			break
 		}

@@ -55,7 +55,7 @@ func (l Loss) Record(ctx context.Context, store *sagastore.Inbox) error {
 // FindLosses returns the losses that the consumer groups would store if they started now. A running
 // consumer may have fetched the records of a loss, and be about to store them.
 func FindLosses(ctx context.Context, store *sagastore.Store, client *kgo.Client) ([]Loss, error) {
-	subs, err := store.Registry.Subscriptions(ctx)
+	subs, err := store.Definitions.Subscriptions(ctx)
 	if err != nil {
 		return nil, err
 	}

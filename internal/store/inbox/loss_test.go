@@ -60,7 +60,7 @@ func TestLosses_StartAtTheLastRecordOfABatch(t *testing.T) {
 	h := newHotel(t)
 	spec, err := sources.Parse("booking.yaml", []byte("aggregate: booking\ntopic: hotel\nfields: {id: $.id, type: $.type, time: $.at}\n"))
 	require.NoError(t, err)
-	_, err = h.store.Registry.RegisterSource(t.Context(), spec)
+	_, err = h.store.Definitions.RegisterSource(t.Context(), spec)
 	require.NoError(t, err)
 	h.applyDestinations("Placed", "room")
 

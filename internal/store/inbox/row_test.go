@@ -54,7 +54,7 @@ func newOutboxHotelWithRules(t *testing.T, fields, rules string) outboxHotel {
 	h.insert(2, "old", "Canceled", time.Now())
 	_, err = cdc.StartSource(ctx, h.pool, spec, dsn, slot)
 	require.NoError(t, err)
-	_, err = h.store.Registry.RegisterSource(ctx, spec)
+	_, err = h.store.Definitions.RegisterSource(ctx, spec)
 	require.NoError(t, err)
 	h.applyDestinations("Placed", "payment")
 	return h

@@ -21,7 +21,7 @@ var operator = sagastore.Action{Who: "test", Reason: "renamed"}
 // unmentioned describes the open dead letters of unmentioned events.
 func (h *hotel) unmentioned() (described []string) {
 	h.t.Helper()
-	set, err := h.store.Registry.Sources(h.t.Context())
+	set, err := h.store.Definitions.Sources(h.t.Context())
 	require.NoError(h.t, err)
 	counts, err := h.store.DeadLetters.CountUnmentioned(h.t.Context())
 	require.NoError(h.t, err)
@@ -35,7 +35,7 @@ func (h *hotel) unmentioned() (described []string) {
 func (h *hotel) retryAll() {
 	h.t.Helper()
 	ctx := h.t.Context()
-	set, err := h.store.Registry.Sources(ctx)
+	set, err := h.store.Definitions.Sources(ctx)
 	require.NoError(h.t, err)
 	rows, _ := h.pool.Query(ctx, `SELECT id, record_offset, key, value, record_time FROM ebb.dead_letters
 		WHERE code = 'unmentioned' AND resolution = '' ORDER BY record_offset`)
@@ -259,7 +259,7 @@ func TestUnmentioned_OmitsNamesThatAFileMentions(t *testing.T) {
 
 	invoices, err := sources.Parse("invoice.yaml", []byte("{aggregate: invoice, topic: hotel, fields: {aggregate: $.of}}"))
 	require.NoError(t, err)
-	_, err = h.store.Registry.RegisterSource(t.Context(), invoices)
+	_, err = h.store.Definitions.RegisterSource(t.Context(), invoices)
 	require.NoError(t, err)
 	h.applySource("ignore: ['audit.*', Viewed, Guest]")
 	require.Empty(t, h.unmentioned())

@@ -34,7 +34,7 @@ type core struct {
 	texts     *recentCache[saga.ID, eventData]
 
 	// These parts also serve the others.
-	registry    *Registry
+	definitions *Definitions
 	inbox       *Inbox
 	steps       *Steps
 	workers     *Workers
@@ -50,7 +50,7 @@ func newCore(cfg Config) *core {
 		follower:  sources.NewFollower(cfg.Pool, sources.FollowInterval, cfg.Logger),
 		responses: newRecent[responseKey, Response](), texts: newRecent[saga.ID, eventData](),
 	}
-	c.registry = &Registry{c}
+	c.definitions = &Definitions{c}
 	c.inbox = &Inbox{c}
 	c.steps = &Steps{c}
 	c.workers = &Workers{core: c}

@@ -184,7 +184,7 @@ func (dl *DeadLetters) eventOf(h heldRow) (*Event, error) {
 	}
 	e := &content.Event
 	label := &Label{EventName: EventName{Type: e.Type}, CreatedAt: e.CreatedAt, Origin: e.Origin}
-	e.unmentioned = dl.registry.IsUnmentioned(e.Aggregate.Type, label, e.Origin.TopicID) // a release applies it under the latest files
+	e.unmentioned = dl.definitions.IsUnmentioned(e.Aggregate.Type, label, e.Origin.TopicID) // a release applies it under the latest files
 	// An event that is dated before its source precedes every destination, so none would receive it. An operator who
 	// releases it wants it sent anyway.
 	misdated := e.Origin.HoldReason != "" && dl.catalog.datedBeforeSource(e)
@@ -206,7 +206,7 @@ func (dl *DeadLetters) HeldWith(ctx context.Context, deadLetters ...int64) ([]He
 }
 
 func (dl *DeadLetters) readUndecided(ctx context.Context, condition string, arg any) ([]HeldEvent, error) {
-	subs, err := dl.registry.Subscriptions(ctx)
+	subs, err := dl.definitions.Subscriptions(ctx)
 	if err != nil {
 		return nil, err
 	}

@@ -350,7 +350,7 @@ func TestIngest_PlansARepublishedRowByItsTime(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			h := startHotel(t)
-			pay, err := h.Registry.VersionOf(t.Context(), "pay", 1)
+			pay, err := h.Definitions.VersionOf(t.Context(), "pay", 1)
 			require.NoError(t, err)
 			e := h.publish(hotelEvent{id: 1, eventType: "Placed", booking: "bk"})
 			e.Origin.RowTime = pay.AppliedAt.Add(c.sinceDestination)

@@ -39,7 +39,7 @@ func (u *unitOfWork) rejectUnmentioned(p Poll) (rejected int) {
 	for _, rec := range p.Records {
 		topicID := p.Reader.TopicIDs[rec.Topic]
 		held := rec.Event != nil && rec.Event.Origin.HoldReason != ""
-		if held || rec.Label == nil || !u.store.registry.IsUnmentioned(p.Source.Aggregate, rec.Label, topicID) {
+		if held || rec.Label == nil || !u.store.definitions.IsUnmentioned(p.Source.Aggregate, rec.Label, topicID) {
 			continue
 		}
 		letter := rec.Reject("no file delivers or ignores " + rec.Label.Describe(p.Source.Spec))
@@ -87,7 +87,7 @@ func (dl *DeadLetters) AtUnmentionedLimit(ctx context.Context, source string) (r
 // DeleteExcused deletes the open dead letters of the unmentioned events that the latest files excuse. Closing them would
 // keep copies of data that is none of Ebb's business. The deletion is not journaled, because it follows from the files.
 func (dl *DeadLetters) DeleteExcused(ctx context.Context) error {
-	if _, err := dl.registry.Versions(ctx); err != nil {
+	if _, err := dl.definitions.Versions(ctx); err != nil {
 		return err
 	}
 	counts, err := dl.CountUnmentioned(ctx)
@@ -95,7 +95,7 @@ func (dl *DeadLetters) DeleteExcused(ctx context.Context) error {
 		return err
 	}
 	for _, c := range counts {
-		if !dl.registry.Excuses(c.Source, c.EventName) {
+		if !dl.definitions.Excuses(c.Source, c.EventName) {
 			continue
 		}
 		_, err := dl.pool.Exec(ctx, "DELETE FROM ebb.dead_letters WHERE (source, aggregate_value, event_type) = ($1, $2, $3) AND "+

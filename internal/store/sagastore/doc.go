@@ -7,7 +7,7 @@
 //
 // A [Store] has one part for each subject. The name of a file begins with that of its part.
 //
-//   - [Registry] has the versions of sources and destinations.
+//   - [Definitions] has the versions of sources and destinations.
 //   - [Inbox] turns records into sagas, and stores the consumers' offsets.
 //   - [Steps] claims steps and records their results.
 //   - [Workers] tracks and wakes the processes that make calls.

@@ -28,7 +28,7 @@ func TestSourceFollower_SharesOneParsedSet(t *testing.T) {
 	require.Same(t, before, follow()(), "an unchanged file must not be parsed again")
 	require.Same(t, before, first(), "one poll serves every follower")
 
-	_, err := b.Registry.RemoveSource(t.Context(), "order")
+	_, err := b.Definitions.RemoveSource(t.Context(), "order")
 	require.NoError(t, err)
 	require.True(t, follow()().Removed, "a new follower must not get a stale set")
 	require.True(t, first().Removed)

@@ -64,7 +64,7 @@ func setupAt(t testing.TB, dsn string, dests ...Destination) *testBundle {
 // versionOf returns a registered version.
 func (b *testBundle) versionOf(name string, version int) *Version {
 	b.t.Helper()
-	v, err := b.Registry.VersionOf(b.t.Context(), name, version)
+	v, err := b.Definitions.VersionOf(b.t.Context(), name, version)
 	require.NoError(b.t, err)
 	return v
 }
@@ -229,7 +229,7 @@ func (sameFile) RenewUndo(_ context.Context, undo, _ OpenStep, _ Exchange) (*Cor
 
 // replace registers the destinations that are new or changed, and removes all others.
 func (c *core) replace(ctx context.Context, set []Destination) ([]Change, error) {
-	versions, err := c.registry.Versions(ctx)
+	versions, err := c.definitions.Versions(ctx)
 	if err != nil {
 		return nil, err
 	}
@@ -247,5 +247,5 @@ func (c *core) replace(ctx context.Context, set []Destination) ([]Change, error)
 			next = append(next, &Version{Destination: v.Destination, Version: v.Version + 1, Removed: true})
 		}
 	}
-	return c.registry.Register(ctx, next)
+	return c.definitions.Register(ctx, next)
 }

@@ -65,7 +65,7 @@ type Event struct {
 	// NoPayload is the reason why the record has no payload where its source expects one. The record
 	// becomes a dead letter if the event has a destination.
 	NoPayload error
-	// BodyOmitted is set if the payload was not decoded because of Registry.NeedsBody.
+	// BodyOmitted is set if the payload was not decoded because of Definitions.NeedsBody.
 	BodyOmitted bool
 	// Origin is zero for an event that was not read from Kafka.
 	Origin Origin
@@ -133,7 +133,7 @@ type Poll struct {
 	// DeferCancels stores cancels without applying them. Restore applies them once it has marked the
 	// steps that may have been sent, and only then parks extra creates.
 	DeferCancels bool
-	// RejectUnmentioned stores a dead letter for each record that [Registry.IsUnmentioned] selects. It
+	// RejectUnmentioned stores a dead letter for each record that [Definitions.IsUnmentioned] selects. It
 	// requires Source, and Reject in every record that has a Label.
 	RejectUnmentioned bool
 	// Claim requests claims on steps that are due immediately and depend on no other destination. A
@@ -153,7 +153,7 @@ func (in *Inbox) Ingest(ctx context.Context, polls ...Poll) ([]IngestResult, err
 		if !errors.Is(err, errStale) {
 			return got, err
 		}
-		if err := in.registry.refresh(ctx); err != nil {
+		if err := in.definitions.refresh(ctx); err != nil {
 			return nil, err
 		}
 	}

@@ -31,7 +31,7 @@ func (r role) needsBody() bool { return r.starts || r.cancels || r.held }
 //
 // A service may create an aggregate again after a rejection or a cancel. Every destination's consumer
 // therefore applies creates and cancels even if it does not subscribe to them, so that it knows them
-// before the events that follow. See also [Registry.SpansEvents].
+// before the events that follow. See also [Definitions.SpansEvents].
 func (c *catalog) roleOf(e *Event, destination string, subscribed, hasPlan bool) role {
 	kind := c.kindOf(e)
 	startsForOthers := kind == saga.Create && destination != "" || c.spansEvents(e.Aggregate.Type)
@@ -40,7 +40,7 @@ func (c *catalog) roleOf(e *Event, destination string, subscribed, hasPlan bool)
 
 // assignRoles returns a copy of a poll's records in which each has its role.
 func (in *Inbox) assignRoles(ctx context.Context, conn *pgxpool.Conn, p Poll) ([]Record, error) {
-	plans, err := in.registry.planAll(ctx, conn, p)
+	plans, err := in.definitions.planAll(ctx, conn, p)
 	if err != nil {
 		return nil, err
 	}
@@ -92,7 +92,7 @@ func queuePriorEvents(b *pgx.Batch, events []*Event, canceled []Key) priorEvents
 // final versions. The others are skipped or become dead letters. The records must be the copies
 // that assignRoles returned.
 func (u *unitOfWork) admit(ctx context.Context, p Poll, prior priorEvents) error {
-	if slices.ContainsFunc(p.OmittedTypes, func(t string) bool { return u.store.registry.MaySubscribe(p.Reader.Destination, t) }) {
+	if slices.ContainsFunc(p.OmittedTypes, func(t string) bool { return u.store.definitions.MaySubscribe(p.Reader.Destination, t) }) {
 		return ErrBodyOmitted
 	}
 	events := make([]*Event, len(p.Records))

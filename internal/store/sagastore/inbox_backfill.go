@@ -17,7 +17,7 @@ import (
 // others are left to their consumers. It omits events from before the retention horizon or an erasure of their
 // aggregate, those that are held or were dismissed, and those for which [Inbox.MayPredateSource] is true.
 func (in *Inbox) MissingEvents(ctx context.Context, events []*Event) ([]*Event, error) {
-	if err := in.registry.refresh(ctx); err != nil {
+	if err := in.definitions.refresh(ctx); err != nil {
 		return nil, err
 	}
 	events = slices.DeleteFunc(slices.Clone(events), func(e *Event) bool { return len(in.catalog.plan(e)) > 0 })

@@ -51,7 +51,7 @@ func (h *hotel) register(aggregate, keys string) {
 	h.t.Helper()
 	spec, err := sources.Parse("source.yaml", []byte("aggregate: "+aggregate+"\ntopic: "+h.topic+"\n"+keys))
 	require.NoError(h.t, err)
-	_, err = h.Registry.RegisterSource(h.t.Context(), spec)
+	_, err = h.Definitions.RegisterSource(h.t.Context(), spec)
 	require.NoError(h.t, err)
 }
 
@@ -281,7 +281,7 @@ func TestIngest_KeepsBacklogWhenSourceGetsFirstFile(t *testing.T) {
 	h.publish(hotelEvent{id: 2, eventType: "Placed", booking: "unread"})
 	invalid := h.publish(hotelEvent{id: 3, eventType: "Canceled", booking: "unread"})
 	h.register("booking", bookingLifecycle)
-	_, err := h.Registry.RemoveSource(t.Context(), "booking")
+	_, err := h.Definitions.RemoveSource(t.Context(), "booking")
 	require.NoError(t, err)
 	h.publish(hotelEvent{id: 4, eventType: "Placed", booking: "while removed"})
 	h.register("booking", bookingLifecycle)

@@ -17,7 +17,7 @@ func setupBookings(t *testing.T) *testBundle {
 	spec, err := sources.Parse("bookings.yaml", []byte(`{aggregate: booking, topic: bookings, created_by: placed,
 amount: $.price.cents, amount_unit: minor, currency: $.price.in, customer: $.guest, search: [$.ref, $.room]}`))
 	require.NoError(t, err)
-	_, err = b.Registry.RegisterSource(t.Context(), spec)
+	_, err = b.Definitions.RegisterSource(t.Context(), spec)
 	require.NoError(t, err)
 	pay := dest("pay").on("placed", "moved")
 	pay.Aggregate = "booking"

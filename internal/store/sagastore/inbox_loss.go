@@ -111,7 +111,7 @@ func (in *Inbox) RecordMissingTopic(ctx context.Context, source, topic string) e
 }
 
 func (in *Inbox) subscription(ctx context.Context, group, topic string) (Subscription, bool, error) {
-	subs, err := in.registry.Subscriptions(ctx)
+	subs, err := in.definitions.Subscriptions(ctx)
 	if err != nil {
 		return Subscription{}, false, err
 	}

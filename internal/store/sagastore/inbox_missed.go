@@ -41,7 +41,7 @@ type Missed struct {
 //
 // The result is in the order in which to replay the destinations.
 func (in *Inbox) MissedEvents(ctx context.Context, limit int) ([]Missed, error) {
-	versions, err := in.registry.Versions(ctx)
+	versions, err := in.definitions.Versions(ctx)
 	if err != nil {
 		return nil, err
 	}
@@ -51,7 +51,7 @@ func (in *Inbox) MissedEvents(ctx context.Context, limit int) ([]Missed, error) 
 // MissedBy returns the destinations for which [Inbox.MissedEvents] counts an event of an aggregate, in the order in
 // which to replay them.
 func (in *Inbox) MissedBy(ctx context.Context, k Key) ([]string, error) {
-	versions, err := in.registry.Versions(ctx)
+	versions, err := in.definitions.Versions(ctx)
 	if err != nil {
 		return nil, err
 	}

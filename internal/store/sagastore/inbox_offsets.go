@@ -93,7 +93,7 @@ func DeleteOffsets(ctx context.Context, pool *pgxpool.Pool, groups, lost []strin
 // Latest returns a destination's latest version, or ErrUnknownVersion if it was never applied or
 // has been removed.
 func (in *Inbox) Latest(ctx context.Context, destination string) (*Version, error) {
-	if err := in.registry.refresh(ctx); err != nil {
+	if err := in.definitions.refresh(ctx); err != nil {
 		return nil, err
 	}
 	v := in.catalog.lastVersion(destination)

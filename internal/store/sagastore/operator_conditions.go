@@ -33,8 +33,8 @@ func (choices ConditionChoices) For(v *Version) ConditionChoice {
 }
 
 // ConditionChoices returns all choices.
-func (r *Registry) ConditionChoices(ctx context.Context) (ConditionChoices, error) {
-	return readConditionChoices(ctx, r.pool)
+func (defs *Definitions) ConditionChoices(ctx context.Context) (ConditionChoices, error) {
+	return readConditionChoices(ctx, defs.pool)
 }
 
 type rowsReader interface {
@@ -74,7 +74,7 @@ func (o *Operator) ChooseConditions(ctx context.Context, name string, version in
 
 // StoreConditionChoice is like ChooseConditions, but leaves all parked steps to Sweep. It therefore publishes no event.
 func (o *Operator) StoreConditionChoice(ctx context.Context, name string, version int, conditions saga.ConditionChoice, by Action) error {
-	v, err := o.registry.VersionOf(ctx, name, version)
+	v, err := o.definitions.VersionOf(ctx, name, version)
 	if err != nil {
 		return err
 	}

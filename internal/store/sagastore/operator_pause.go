@@ -150,10 +150,10 @@ func (o *Operator) changePause(
 	if by.Who == "" || by.Reason == "" {
 		return ErrNoReason
 	}
-	if _, err := o.registry.VersionOf(ctx, name, 1); err != nil {
+	if _, err := o.definitions.VersionOf(ctx, name, 1); err != nil {
 		return err
 	}
-	names, err := o.registry.lineage(ctx, name)
+	names, err := o.definitions.lineage(ctx, name)
 	if err != nil {
 		return err
 	}

@@ -24,7 +24,7 @@ func TestStore_ReloadsRestoredCatalog(t *testing.T) {
 	b := setup(t, dest("a"))
 	b.applyVersions(dest("b"))
 	b.mustExec("ALTER TABLE ebb.destinations DISABLE TRIGGER immutable; DELETE FROM ebb.destinations WHERE (name, version) <> ('a', 1)")
-	versions, err := b.Registry.Versions(t.Context())
+	versions, err := b.Definitions.Versions(t.Context())
 	require.NoError(t, err)
 	require.Len(t, versions, 1)
 	b.read("a", event(1, "OrderCreated", "o-1", 1))

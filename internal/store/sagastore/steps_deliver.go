@@ -87,7 +87,7 @@ func (s *Steps) Deliver(ctx context.Context, c Callback, classify PayloadClassif
 
 // deliver returns the saga, if it was found, even with an error.
 func (s *Steps) deliver(ctx context.Context, c Callback, classify PayloadClassifier) (Delivered, error) {
-	versions, err := s.registry.Versions(ctx)
+	versions, err := s.definitions.Versions(ctx)
 	if err != nil {
 		return Delivered{}, err
 	}

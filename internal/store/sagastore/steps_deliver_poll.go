@@ -43,7 +43,7 @@ func (s *Steps) PollNow(ctx context.Context, c Callback, hasCallback func(*Versi
 
 // pollNow returns a saga, if one was found, even with an error.
 func (s *Steps) pollNow(ctx context.Context, c Callback, hasCallback func(*Version) bool) (Polled, error) {
-	versions, err := s.registry.Versions(ctx)
+	versions, err := s.definitions.Versions(ctx)
 	if err != nil {
 		return Polled{}, err
 	}

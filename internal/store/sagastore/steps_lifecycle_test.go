@@ -51,7 +51,7 @@ func (b *testBundle) registerSource(file string) {
 	b.t.Helper()
 	spec, err := sources.Parse("order.yaml", []byte(file))
 	require.NoError(b.t, err)
-	_, err = b.Registry.RegisterSource(b.t.Context(), spec)
+	_, err = b.Definitions.RegisterSource(b.t.Context(), spec)
 	require.NoError(b.t, err)
 }
 

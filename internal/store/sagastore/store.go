@@ -77,7 +77,7 @@ func (c Config) validate() error {
 // Store runs the step protocol on PostgreSQL. It has one part for each subject; pass on only the parts that a caller
 // needs. All of them are safe for concurrent use.
 type Store struct {
-	Registry      *Registry
+	Definitions   *Definitions
 	Inbox         *Inbox
 	Steps         *Steps
 	Workers       *Workers
@@ -99,7 +99,7 @@ func Open(cfg Config) (*Store, error) {
 	}
 	c := newCore(cfg)
 	return &Store{
-		Registry:      c.registry,
+		Definitions:   c.definitions,
 		Inbox:         c.inbox,
 		Steps:         c.steps,
 		Workers:       c.workers,

@@ -79,7 +79,7 @@ func (v Service) awaitRecovery(ctx context.Context, task Task, rejection error) 
 	ops := lifecycle.NewOps()
 	ops.Check(identityCheck, func(context.Context) error { return *reason.Load() })
 	if task.WaitMetrics != nil {
-		ops.Registry.MustRegister(task.WaitMetrics)
+		ops.Metrics.MustRegister(task.WaitMetrics)
 	}
 	v.Serve(&g, "ops", task.Ops, ops.Handler())
 	if v.API != nil {

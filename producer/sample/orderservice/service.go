@@ -96,7 +96,7 @@ func (s *Service) Register(g *lifecycle.Group, ops *lifecycle.Ops, mux *http.Ser
 	if err := s.mount(mux); err != nil {
 		return err
 	}
-	ops.Registry.MustRegister(s.metrics.outcomes, s.metrics.latency)
+	ops.Metrics.MustRegister(s.metrics.outcomes, s.metrics.latency)
 	ops.Check("order database", func(ctx context.Context) error { return auth.ExplainPostgres(pgsession.Writable(ctx, s.pool)) })
 	ops.Check("order schemas", func(context.Context) error { return *s.schemasErr.Load() })
 	g.Add("order schemas", s.keepSchemasLoaded)

@@ -23,7 +23,7 @@ func Replace(ctx context.Context, store *sagastore.Store, set []sagastore.Destin
 func register(
 	ctx context.Context, store *sagastore.Store, set []sagastore.Destination, removes func(name string) bool,
 ) ([]sagastore.Change, error) {
-	versions, err := store.Registry.Versions(ctx)
+	versions, err := store.Definitions.Versions(ctx)
 	if err != nil {
 		return nil, err
 	}
@@ -41,5 +41,5 @@ func register(
 			next = append(next, &sagastore.Version{Destination: v.Destination, Version: v.Version + 1, Removed: true})
 		}
 	}
-	return store.Registry.Register(ctx, next)
+	return store.Definitions.Register(ctx, next)
 }

@@ -98,7 +98,7 @@ func (s *Stream) registry() string {
 	if given, ok := testkit.Registry(s.t); ok {
 		return given
 	}
-	registry, err := kafkaserver.StartRegistry(kafkaserver.RegistryConfig{Path: filepath.Join(s.t.TempDir(), "registry.jsonl")})
+	registry, err := kafkaserver.StartSchemaRegistry(kafkaserver.SchemaRegistryConfig{Path: filepath.Join(s.t.TempDir(), "registry.jsonl")})
 	require.NoError(s.t, err)
 	s.t.Cleanup(func() { _ = registry.Close() })
 	return registry.URL()

@@ -67,18 +67,18 @@ func (e *Event) republished() bool {
 
 // watermarks returns the watermarks of new versions by aggregate type. The caller holds configLock,
 // so no record beyond them is ingested under the old versions.
-func (r *Registry) watermarks(ctx context.Context, registered sources.Set, next []*Version) map[string]*Watermark {
+func (defs *Definitions) watermarks(ctx context.Context, registered sources.Set, next []*Version) map[string]*Watermark {
 	ctx, cancel := context.WithTimeout(ctx, watermarkTimeout)
 	defer cancel()
 	marks := map[string]*Watermark{}
 	for _, v := range next {
-		if _, done := marks[v.Aggregate]; done || r.cfg.Watermark == nil {
+		if _, done := marks[v.Aggregate]; done || defs.cfg.Watermark == nil {
 			continue
 		}
 		var err error
-		marks[v.Aggregate], err = r.cfg.Watermark(ctx, registered.Get(v.Aggregate).Topic(r.cfg.Namespace))
+		marks[v.Aggregate], err = defs.cfg.Watermark(ctx, registered.Get(v.Aggregate).Topic(defs.cfg.Namespace))
 		if err != nil {
-			r.log.WarnContext(ctx, "failed to read end offsets; falling back to event timestamps", "aggregate", v.Aggregate, "error", err)
+			defs.log.WarnContext(ctx, "failed to read end offsets; falling back to event timestamps", "aggregate", v.Aggregate, "error", err)
 		}
 	}
 	return marks
@@ -137,7 +137,7 @@ func (c *catalog) planTime(e *Event) time.Time {
 }
 
 // planAll returns each record's plan, or nil for a record without an event.
-func (r *Registry) planAll(ctx context.Context, conn *pgxpool.Conn, p Poll) ([][]saga.Planned, error) {
+func (defs *Definitions) planAll(ctx context.Context, conn *pgxpool.Conn, p Poll) ([][]saga.Planned, error) {
 	plans := make([][]saga.Planned, len(p.Records))
 	var now time.Time
 	for i, rec := range p.Records {
@@ -154,18 +154,18 @@ func (r *Registry) planAll(ctx context.Context, conn *pgxpool.Conn, p Poll) ([][
 			}
 			e.Origin.recent = now.Sub(e.CreatedAt) <= MaxSkew
 		}
-		plans[i] = r.catalog.plan(&e)
+		plans[i] = defs.catalog.plan(&e)
 	}
-	return plans, r.keepStoredPlans(ctx, conn, p, plans)
+	return plans, defs.keepStoredPlans(ctx, conn, p, plans)
 }
 
 // keepStoredPlans adds the consumer's destination to the plans of events whose sagas already expect
 // it. Another copy of the event, with a different timestamp and offset, may have created the saga.
-func (r *Registry) keepStoredPlans(ctx context.Context, conn *pgxpool.Conn, p Poll, plans [][]saga.Planned) error {
+func (defs *Definitions) keepStoredPlans(ctx context.Context, conn *pgxpool.Conn, p Poll, plans [][]saga.Planned) error {
 	dest := p.Reader.Destination
 	skipped := map[[16]byte]int{}
 	for i, rec := range p.Records {
-		if rec.Event != nil && !planned(plans[i], dest) && r.MaySubscribe(dest, rec.Event.Type) {
+		if rec.Event != nil && !planned(plans[i], dest) && defs.MaySubscribe(dest, rec.Event.Type) {
 			skipped[rec.Event.ID] = i
 		}
 	}
@@ -177,7 +177,7 @@ WHERE saga_id = ANY ($1::uuid[]) AND destination = $2 AND state = 'EXPECTED'`, s
 	var id [16]byte
 	var version int
 	_, err := pgx.ForEachRow(rows, []any{&id, &version}, func() error {
-		if v := r.catalog.find(dest, version); v != nil {
+		if v := defs.catalog.find(dest, version); v != nil {
 			plans[skipped[id]] = []saga.Planned{{Dest: dest, SpecVersion: version, Rules: &v.Rules}}
 		}
 		return nil

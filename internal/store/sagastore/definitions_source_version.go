@@ -118,7 +118,7 @@ func (c *catalog) kindOf(e *Event) saga.EventKind {
 
 // KindOf returns the kind of an event as of the latest call to Sources. Event types have the meaning
 // that the source gave them when the record was written.
-func (r *Registry) KindOf(e *Event) saga.EventKind { return r.catalog.kindOf(e) }
+func (defs *Definitions) KindOf(e *Event) saga.EventKind { return defs.catalog.kindOf(e) }
 
 // datedBeforeSource reports whether a recovery has published an event with a time before its source was first added.
 func (c *catalog) datedBeforeSource(e *Event) bool {

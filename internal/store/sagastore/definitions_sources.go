@@ -20,15 +20,15 @@ import (
 var ErrNoSource = errors.New("no such source")
 
 // Sources returns all registered source versions. Like Versions, it is cheap to call often.
-func (r *Registry) Sources(ctx context.Context) (sources.Set, error) {
-	if _, err := r.Versions(ctx); err != nil {
+func (defs *Definitions) Sources(ctx context.Context) (sources.Set, error) {
+	if _, err := defs.Versions(ctx); err != nil {
 		return nil, err
 	}
-	return r.catalog.sourceSet(), nil
+	return defs.catalog.sourceSet(), nil
 }
 
 // SourceFollower returns the follower that all users of the store share.
-func (r *Registry) SourceFollower() *sources.Follower { return r.follower }
+func (defs *Definitions) SourceFollower() *sources.Follower { return defs.follower }
 
 func (c *catalog) sourceSet() sources.Set {
 	c.mu.RLock()
@@ -37,19 +37,19 @@ func (c *catalog) sourceSet() sources.Set {
 }
 
 // RegisterSource registers a source file for subsequent events. It is idempotent.
-func (r *Registry) RegisterSource(ctx context.Context, spec *sources.Spec) (Change, error) {
-	return r.registerSource(ctx, spec.Aggregate, spec)
+func (defs *Definitions) RegisterSource(ctx context.Context, spec *sources.Spec) (Change, error) {
+	return defs.registerSource(ctx, spec.Aggregate, spec)
 }
 
 // RemoveSource removes a source. Its stored events and sagas remain.
-func (r *Registry) RemoveSource(ctx context.Context, aggregate string) (Change, error) {
-	return r.registerSource(ctx, aggregate, nil)
+func (defs *Definitions) RemoveSource(ctx context.Context, aggregate string) (Change, error) {
+	return defs.registerSource(ctx, aggregate, nil)
 }
 
 // registerSource stores the next version of a source, which is a removal if spec is nil.
-func (r *Registry) registerSource(ctx context.Context, aggregate string, spec *sources.Spec) (Change, error) {
+func (defs *Definitions) registerSource(ctx context.Context, aggregate string, spec *sources.Spec) (Change, error) {
 	change := Change{Name: aggregate, Action: Changed}
-	err := pgx.BeginFunc(ctx, r.pool, func(tx pgx.Tx) error {
+	err := pgx.BeginFunc(ctx, defs.pool, func(tx pgx.Tx) error {
 		next := &sources.Version{Spec: spec}
 		if err := tx.QueryRow(ctx, lockConfigSQL, int64(configLock)).Scan(&next.AppliedAt); err != nil {
 			return err
@@ -84,39 +84,39 @@ func (r *Registry) registerSource(ctx context.Context, aggregate string, spec *s
 		if !next.AppliedAt.After(latest.AppliedAt) { // the clock was set back
 			next.AppliedAt = latest.AppliedAt.Add(time.Microsecond)
 		}
-		next.Watermark, err = r.sourceWatermark(ctx, next.Spec)
+		next.Watermark, err = defs.sourceWatermark(ctx, next.Spec)
 		if err != nil {
 			return err
 		}
-		if err := sources.Insert(ctx, tx, r.cfg.Namespace, next); err != nil {
+		if err := sources.Insert(ctx, tx, defs.cfg.Namespace, next); err != nil {
 			return err
 		}
-		return r.auditChanges(ctx, tx, "source", change)
+		return defs.auditChanges(ctx, tx, "source", change)
 	})
 	if err != nil {
 		return Change{}, fmt.Errorf("register source %s: %w", aggregate, err)
 	}
-	return change, r.deadLetters.DeleteExcused(ctx)
+	return change, defs.deadLetters.DeleteExcused(ctx)
 }
 
 // sourceWatermark has no fallback to timestamps, because a topic's history must never be mistaken
 // for new events.
-func (r *Registry) sourceWatermark(ctx context.Context, source *sources.Spec) (json.RawMessage, error) {
-	if r.cfg.Watermark == nil {
+func (defs *Definitions) sourceWatermark(ctx context.Context, source *sources.Spec) (json.RawMessage, error) {
+	if defs.cfg.Watermark == nil {
 		return nil, nil
 	}
 	ctx, cancel := context.WithTimeout(ctx, watermarkTimeout)
 	defer cancel()
-	topic := source.Topic(r.cfg.Namespace)
-	w, err := r.cfg.Watermark(ctx, topic)
+	topic := source.Topic(defs.cfg.Namespace)
+	w, err := defs.cfg.Watermark(ctx, topic)
 	if err != nil {
 		return nil, fmt.Errorf("read end offsets of %s: %w", topic, err)
 	}
 	if w == nil || source.Outcomes == nil {
 		return json.Marshal(w)
 	}
-	topic = r.cfg.Namespace.Topic(schemas.AggregateSaga)
-	w.Outcomes, err = r.cfg.Watermark(ctx, topic)
+	topic = defs.cfg.Namespace.Topic(schemas.AggregateSaga)
+	w.Outcomes, err = defs.cfg.Watermark(ctx, topic)
 	if err != nil {
 		return nil, fmt.Errorf("read end offsets of %s: %w", topic, err)
 	}

@@ -93,19 +93,19 @@ func (c *catalog) excuses(source *sources.Spec, name EventName) bool {
 // IsUnmentioned reports whether a record of a source goes undelivered although no file says that it should.
 // It judges by the files that were in effect for the record, so correcting them does not change the
 // answer, but listing the name under ignore does. It uses the cached versions.
-func (r *Registry) IsUnmentioned(source string, label *Label, topicID [16]byte) bool {
+func (defs *Definitions) IsUnmentioned(source string, label *Label, topicID [16]byte) bool {
 	e := label.event(source, topicID)
-	return r.catalog.passesOver(e, label.EventName) && r.catalog.treatment(source, label.EventName) != excused
+	return defs.catalog.passesOver(e, label.EventName) && defs.catalog.treatment(source, label.EventName) != excused
 }
 
 // Delivers reports whether the files in effect for a record gave it a destination or made it a cancel.
 // It uses the cached versions.
-func (r *Registry) Delivers(source string, label *Label, topicID [16]byte) bool {
+func (defs *Definitions) Delivers(source string, label *Label, topicID [16]byte) bool {
 	e := label.event(source, topicID)
-	if label.isForeign(r.catalog.sourceSet().Get(source).Spec) {
+	if label.isForeign(defs.catalog.sourceSet().Get(source).Spec) {
 		return false
 	}
-	return r.catalog.kindOf(e) == saga.Canceling || len(r.catalog.plan(e)) > 0
+	return defs.catalog.kindOf(e) == saga.Canceling || len(defs.catalog.plan(e)) > 0
 }
 
 // passesOver reports whether the files in effect for an event neither delivered nor excused it. That
@@ -133,14 +133,14 @@ func (c *catalog) passesOver(e *Event, name EventName) bool {
 
 // Handles reports whether a new event with the name would be delivered or would cancel. It uses the
 // cached versions.
-func (r *Registry) Handles(source string, name EventName) bool {
-	return r.catalog.treatment(source, name) == handled
+func (defs *Definitions) Handles(source string, name EventName) bool {
+	return defs.catalog.treatment(source, name) == handled
 }
 
 // Subscribers returns the destinations of a new event, and the source's other destinations. Both are sorted. It uses
 // the cached versions.
-func (r *Registry) Subscribers(source, eventType string) (subscribers, others []string) {
-	latest := Latest(r.catalog.list())
+func (defs *Definitions) Subscribers(source, eventType string) (subscribers, others []string) {
+	latest := Latest(defs.catalog.list())
 	for _, name := range slices.Sorted(maps.Keys(latest)) {
 		switch v := latest[name]; {
 		case v.Removed || v.Aggregate != source:
@@ -155,37 +155,37 @@ func (r *Registry) Subscribers(source, eventType string) (subscribers, others []
 
 // Excuses reports whether the name needs no delivery, because it is listed under ignore or belongs to
 // another source. It uses the cached versions.
-func (r *Registry) Excuses(source string, name EventName) bool {
-	return r.catalog.treatment(source, name) == excused
+func (defs *Definitions) Excuses(source string, name EventName) bool {
+	return defs.catalog.treatment(source, name) == excused
 }
 
 // NeedsBody reports whether a destination's consumer may have a role for an event. Otherwise Ingest
 // skips the event, and its body need not be decoded. It uses the cached versions.
-func (r *Registry) NeedsBody(destination string, e *Event) bool {
-	return r.catalog.roleOf(e, destination, r.MaySubscribe(destination, e.Type), true).needsBody()
+func (defs *Definitions) NeedsBody(destination string, e *Event) bool {
+	return defs.catalog.roleOf(e, destination, defs.MaySubscribe(destination, e.Type), true).needsBody()
 }
 
 // MaySubscribe reports whether any version of a destination subscribes to an event type. If none does,
 // its consumer has nothing to add once another destination's consumer has stored such an event. It uses
 // the cached versions.
-func (r *Registry) MaySubscribe(destination, eventType string) bool {
-	r.catalog.mu.RLock()
-	defer r.catalog.mu.RUnlock()
-	return slices.ContainsFunc(r.catalog.versions[destination], func(v *Version) bool { return slices.Contains(v.EventTypes, eventType) })
+func (defs *Definitions) MaySubscribe(destination, eventType string) bool {
+	defs.catalog.mu.RLock()
+	defer defs.catalog.mu.RUnlock()
+	return slices.ContainsFunc(defs.catalog.versions[destination], func(v *Version) bool { return slices.Contains(v.EventTypes, eventType) })
 }
 
 // SpansEvents reports whether a source has ever had a pivot or a destination that depends on an earlier event,
 // or has cancels that name an attempt. Each of its consumers then starts the saga of every event, so that neither
 // a cancel nor such a step overtakes an event that a slower consumer has yet to read. It uses the cached versions.
-func (r *Registry) SpansEvents(source string) bool { return r.catalog.spansEvents(source) }
+func (defs *Definitions) SpansEvents(source string) bool { return defs.catalog.spansEvents(source) }
 
 // DestinationsOf returns the destinations of a dead letter's event.
-func (r *Registry) DestinationsOf(ctx context.Context, e *Event) ([]string, error) {
-	if err := r.refresh(ctx); err != nil {
+func (defs *Definitions) DestinationsOf(ctx context.Context, e *Event) ([]string, error) {
+	if err := defs.refresh(ctx); err != nil {
 		return nil, err
 	}
 	var out []string
-	for _, d := range r.catalog.plan(r.catalog.asRetried(e)) {
+	for _, d := range defs.catalog.plan(defs.catalog.asRetried(e)) {
 		out = append(out, d.Dest)
 	}
 	return out, nil

@@ -52,7 +52,7 @@ type Version struct {
 	// added without them, it is no later than that. The events from then until AppliedAt count as [Missed], if their type is
 	// new to the destination.
 	RefusedSince *time.Time
-	// StartsWithSource makes [Registry.Register] give the version the watermark of its source's latest version. The destination
+	// StartsWithSource makes [Definitions.Register] give the version the watermark of its source's latest version. The destination
 	// then also receives the records since that version. It is not stored.
 	StartsWithSource bool
 }
@@ -66,7 +66,7 @@ type catalog struct {
 	revision       int64
 	names          []string              // sorted
 	versions       map[string][]*Version // by name, ascending
-	spanning       map[string]bool       // see Registry.SpansEvents
+	spanning       map[string]bool       // see Definitions.SpansEvents
 	pivotEvents    map[string][]string   // by source
 	sources        sources.Set
 	sourceVersions map[sourceTopic][]sourceVersion
@@ -83,8 +83,8 @@ func newCatalog(ns names.Namespace) *catalog {
 }
 
 // refresh reloads the catalog. The store's transactions do this automatically.
-func (r *Registry) refresh(ctx context.Context) error {
-	return r.catalog.refresh(ctx, r.pool, r.catalog.at())
+func (defs *Definitions) refresh(ctx context.Context) error {
+	return defs.catalog.refresh(ctx, defs.pool, defs.catalog.at())
 }
 
 // refresh replaces the stale revision, even with a lower one. If a concurrent refresh has replaced
@@ -132,7 +132,7 @@ func (c *catalog) refresh(ctx context.Context, from pgsession.Database, stale in
 }
 
 // Latest returns the latest version of each destination, keyed by name. The input must be in
-// ascending order, as returned by [Registry.Versions].
+// ascending order, as returned by [Definitions.Versions].
 func Latest(versions []*Version) map[string]*Version {
 	out := map[string]*Version{}
 	for _, v := range versions {
@@ -182,24 +182,24 @@ func (c *catalog) successor(name string) *Version {
 
 // Versions returns all registered versions, sorted by name and then version. It reloads them only
 // when the catalog has changed, so it is cheap to call often.
-func (r *Registry) Versions(ctx context.Context) ([]*Version, error) {
+func (defs *Definitions) Versions(ctx context.Context) ([]*Version, error) {
 	var n int64
-	if err := r.pool.QueryRow(ctx, "SELECT "+revisionSQL).Scan(&n); err != nil {
+	if err := defs.pool.QueryRow(ctx, "SELECT "+revisionSQL).Scan(&n); err != nil {
 		return nil, fmt.Errorf("count destinations: %w", err)
 	}
-	if n != r.catalog.at() {
-		if err := r.refresh(ctx); err != nil {
+	if n != defs.catalog.at() {
+		if err := defs.refresh(ctx); err != nil {
 			return nil, err
 		}
 	}
-	return r.catalog.list(), nil
+	return defs.catalog.list(), nil
 }
 
 // DestinationCount returns the number of destinations in the cached versions, including removed ones.
-func (r *Registry) DestinationCount() int {
-	r.catalog.mu.RLock()
-	defer r.catalog.mu.RUnlock()
-	return len(r.catalog.names)
+func (defs *Definitions) DestinationCount() int {
+	defs.catalog.mu.RLock()
+	defer defs.catalog.mu.RUnlock()
+	return len(defs.catalog.names)
 }
 
 func readVersions(ctx context.Context, from pgsession.Database) ([]*Version, error) {
@@ -230,14 +230,14 @@ func scanVersion(row pgx.CollectableRow) (*Version, error) {
 }
 
 // VersionOf returns a registered version, or ErrUnknownVersion.
-func (r *Registry) VersionOf(ctx context.Context, name string, version int) (*Version, error) {
-	if v := r.catalog.find(name, version); v != nil {
+func (defs *Definitions) VersionOf(ctx context.Context, name string, version int) (*Version, error) {
+	if v := defs.catalog.find(name, version); v != nil {
 		return v, nil
 	}
-	if err := r.refresh(ctx); err != nil {
+	if err := defs.refresh(ctx); err != nil {
 		return nil, err
 	}
-	if v := r.catalog.find(name, version); v != nil {
+	if v := defs.catalog.find(name, version); v != nil {
 		return v, nil
 	}
 	return nil, unknownVersion(name, version)

@@ -16,8 +16,8 @@ import (
 	"github.com/ebbline/ebb/internal/sources"
 )
 
-// Registry holds the registered versions of sources and destinations, and decides which destinations receive an event.
-type Registry struct{ *core }
+// Definitions holds the registered versions of sources and destinations, and decides which destinations receive an event.
+type Definitions struct{ *core }
 
 // Change describes the result of registering one destination.
 type Change struct {
@@ -57,9 +57,9 @@ const lockConfigSQL = "SELECT clock_timestamp() FROM pg_advisory_xact_lock($1)"
 // Register registers versions for subsequent events in one transaction. Each version number must be
 // one greater than the latest that the caller read. For a removal, only the name and number are
 // used. Other destinations are unchanged.
-func (r *Registry) Register(ctx context.Context, next []*Version) ([]Change, error) {
+func (defs *Definitions) Register(ctx context.Context, next []*Version) ([]Change, error) {
 	var changes []Change
-	err := pgx.BeginFunc(ctx, r.pool, func(tx pgx.Tx) error {
+	err := pgx.BeginFunc(ctx, defs.pool, func(tx pgx.Tx) error {
 		var at time.Time // shared by all changes
 		if err := tx.QueryRow(ctx, lockConfigSQL, int64(configLock)).Scan(&at); err != nil {
 			return err
@@ -90,7 +90,7 @@ func (r *Registry) Register(ctx context.Context, next []*Version) ([]Change, err
 		if err := CheckPlans(affected, activeAfter(next, latest), latest); err != nil {
 			return err
 		}
-		watermarks := r.watermarks(ctx, registered, next)
+		watermarks := defs.watermarks(ctx, registered, next)
 		for _, v := range next {
 			if v.Aggregate == "" {
 				return fmt.Errorf("%s: aggregate is required", v.Name)
@@ -107,17 +107,17 @@ VALUES ($1, $2, $3, $4, $5, $6, $7, $8, $9, $10, $11, $12)`,
 				return fmt.Errorf("%s: %w", v.Name, err)
 			}
 		}
-		return r.auditChanges(ctx, tx, "destination", changes...)
+		return defs.auditChanges(ctx, tx, "destination", changes...)
 	})
 	if err != nil {
 		return nil, fmt.Errorf("register destinations: %w", err)
 	}
-	return changes, r.refresh(ctx)
+	return changes, defs.refresh(ctx)
 }
 
 // auditChanges adds an entry such as "add destination" to the audit log for each change.
-func (r *Registry) auditChanges(ctx context.Context, tx pgx.Tx, kind string, changes ...Change) error {
-	if r.cfg.Operator == "" {
+func (defs *Definitions) auditChanges(ctx context.Context, tx pgx.Tx, kind string, changes ...Change) error {
+	if defs.cfg.Operator == "" {
 		return nil
 	}
 	for _, change := range changes {
@@ -130,7 +130,7 @@ func (r *Registry) auditChanges(ctx context.Context, tx pgx.Tx, kind string, cha
 		case Removed:
 			verb = "remove"
 		}
-		by := Action{Who: r.cfg.Operator, Reason: fmt.Sprint("version ", change.Version)}
+		by := Action{Who: defs.cfg.Operator, Reason: fmt.Sprint("version ", change.Version)}
 		if err := RecordAction(ctx, tx, verb+" "+kind, change.Name, by); err != nil {
 			return err
 		}

@@ -13,12 +13,12 @@ import (
 	"github.com/ebbline/ebb/internal/process/loop"
 )
 
-func TestRegistry_ListsOnlyPersistentFailures(t *testing.T) {
+func TestTracker_ListsOnlyPersistentFailures(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		var registry loop.Registry
+		var tracker loop.Tracker
 		var claims, calls loop.Failure
-		ctx, cancel := context.WithCancel(loop.WithRegistry(t.Context(), &registry))
+		ctx, cancel := context.WithCancel(loop.WithTracker(t.Context(), &tracker))
 		defer cancel()
 		log := slog.New(slog.DiscardHandler)
 		denied := errors.New("denied")
@@ -26,7 +26,7 @@ func TestRegistry_ListsOnlyPersistentFailures(t *testing.T) {
 			claims.Observe(ctx, log, err, "claim")
 			calls.Log(ctx, log, err, "call")
 			<-time.After(10 * time.Second)
-			return registry.Failures()
+			return tracker.Failures()
 		}
 		require.Empty(t, observe(denied), "a single failure")
 		require.Equal(t, []string{"claim: denied"}, observe(denied))
@@ -34,9 +34,9 @@ func TestRegistry_ListsOnlyPersistentFailures(t *testing.T) {
 		require.Empty(t, observe(denied))
 		require.NotEmpty(t, observe(denied))
 		<-time.After(time.Hour)
-		require.Empty(t, registry.Failures(), "no longer retried")
+		require.Empty(t, tracker.Failures(), "no longer retried")
 		require.NotEmpty(t, observe(denied))
 		cancel()
-		require.Empty(t, registry.Failures(), "the loop has exited")
+		require.Empty(t, tracker.Failures(), "the loop has exited")
 	})
 }

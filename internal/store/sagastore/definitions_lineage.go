@@ -21,8 +21,8 @@ func Lineage(latest map[string]*Version, name string) []string {
 	return slices.DeleteFunc(slices.Compact(names), func(other string) bool { return other != name && active(name) && active(other) })
 }
 
-func (r *Registry) lineage(ctx context.Context, name string) ([]string, error) {
-	versions, err := r.Versions(ctx)
+func (defs *Definitions) lineage(ctx context.Context, name string) ([]string, error) {
+	versions, err := defs.Versions(ctx)
 	return Lineage(Latest(versions), name), err
 }
 

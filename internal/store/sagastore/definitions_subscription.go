@@ -61,13 +61,13 @@ func (s Subscription) Range(topicID uuid.UUID, partition int32) (first, limit in
 
 // Subscriptions returns the subscriptions of the destinations, the compensator and the outcome
 // webhooks.
-func (r *Registry) Subscriptions(ctx context.Context) ([]Subscription, error) {
-	versions, err := r.Versions(ctx)
+func (defs *Definitions) Subscriptions(ctx context.Context) ([]Subscription, error) {
+	versions, err := defs.Versions(ctx)
 	if err != nil {
 		return nil, err
 	}
-	ns := r.cfg.Namespace
-	set := r.catalog.sourceSet()
+	ns := defs.cfg.Namespace
+	set := defs.catalog.sourceSet()
 	var subs []Subscription
 	latest := Latest(versions)
 	for _, name := range slices.Sorted(maps.Keys(latest)) {
