@@ -21,11 +21,13 @@ builds:
 
 archives:
   - formats: [tar.gz]
+    # The pages among these link only to each other. The repository's README does not, so the archive has its own.
     files:
       - LICENSE
-      - README.md
       - CHANGELOG.md
       - docs
+      - examples
+      - { src: deploy/release/README.md, strip_parent: true }
       - { src: bin/THIRD_PARTY_LICENSES.txt, strip_parent: true }
 
 # One SPDX document for each archive.

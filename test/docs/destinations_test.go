@@ -56,12 +56,3 @@ func TestPages_DestinationFilesHaveNoWarnings(t *testing.T) {
 	}
 	require.NotZero(t, checked)
 }
-
-// TestStack in test/contract/compose runs the example with the README's commands.
-func TestReadme_GoHandlerIsTheExample(t *testing.T) {
-	t.Parallel()
-	_, code, found := strings.Cut(read(t, "README.md"), "```go\n")
-	require.True(t, found)
-	code, _, _ = strings.Cut(code, "```")
-	require.Contains(t, read(t, "examples/ledger/handler.go"), code)
-}

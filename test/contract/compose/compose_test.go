@@ -214,11 +214,11 @@ func (s *stack) testObservability(t *testing.T) {
 	s.up(t, "--scale consumers=1")
 }
 
-// testGoHandler follows the README's commands for examples/ledger.
+// testGoHandler follows the README of examples/ledger.
 func (s *stack) testGoHandler(t *testing.T) {
-	blocks := documentedBlocks(t, "README.md", "Add a consumer")
-	export, start, _ := strings.Cut(blocks[len(blocks)-2], "\n")
-	oneCommandPerLine := strings.ReplaceAll(blocks[len(blocks)-1], "\\\n", "")
+	blocks := documentedBlocks(t, "examples/ledger/README.md", "Add it to the sample")
+	export, start, _ := strings.Cut(blocks[0], "\n")
+	oneCommandPerLine := strings.ReplaceAll(blocks[1], "\\\n", "")
 	createOrder, showEntries, _ := strings.Cut(oneCommandPerLine, "\n")
 
 	// addFiles sets the variable instead, because it also adds a file with the reaper's labels.
