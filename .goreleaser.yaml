@@ -25,6 +25,7 @@ archives:
     files:
       - LICENSE
       - CHANGELOG.md
+      - SECURITY.md
       - docs
       - examples
       - { src: deploy/release/README.md, strip_parent: true }

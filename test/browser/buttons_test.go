@@ -26,7 +26,7 @@ func (b *tab) stage(name string) (ids []string) {
 	return ids
 }
 
-// TestButtons_CauseIncidentsThatTheConsoleSolves includes the incident that the README walks through.
+// TestButtons_CauseIncidentsThatTheConsoleSolves includes the incident that the sample's README walks through.
 func TestButtons_CauseIncidentsThatTheConsoleSolves(t *testing.T) {
 	t.Parallel()
 	ebb := harness.Start(t, harness.Options{BuiltinSim: true, Env: []string{"EBB_BY=operator-1"}})
