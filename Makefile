@@ -165,7 +165,7 @@ quickstart: ## Follow the README's quickstart and check each result
 
 .PHONY: examples
 examples: export EBB_TEST_BINARY ?= $(CURDIR)/bin/ebb
-examples: build ## Test the examples module, and the recipe for other languages; requires Python, Java, Maven and Node
+examples: build ## Test the examples module, and examples/other-languages; requires Python, Java, Maven and Node
 	cd examples && $(GO) test $(GO_TEST_FLAGS) ./...
 	$(GO) test -tags languages $(GO_TEST_FLAGS) ./test/languages
 

@@ -21,11 +21,11 @@ import (
 // limit is the timeout for a hung test.
 const limit = 4 * time.Minute
 
-// TestReadme_Commands runs the README's commands verbatim and in order, except for the build
+// TestReadme_Commands runs the script in invoices/README.md verbatim and in order, except for the build
 // command on the first line. It checks the results before the last line, which stops all programs.
 func TestReadme_Commands(t *testing.T) {
 	t.Parallel()
-	text, err := os.ReadFile("README.md")
+	text, err := os.ReadFile("invoices/README.md")
 	require.NoError(t, err)
 	_, block, _ := strings.Cut(string(text), "```bash\n")
 	block, _, _ = strings.Cut(block, "\n```")

@@ -69,7 +69,7 @@ A source or destination whose file is missing keeps running. That is no error un
 the former name without --prune, also with --watch.
 
 A file that both drops and adds an event type is refused without --prune, once its destination or one that it runs after
-has had a successful call. Open orders could get its call twice, or not at all. See docs/recipes/move-a-call.md for a
+has had a successful call. Open orders could get its call twice, or not at all. See examples/move-a-call for a
 safe way to move a call.
 
 A source's file is refused if its mapping matches none of the recent rows, while that of the active version matches some.

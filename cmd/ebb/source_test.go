@@ -53,7 +53,7 @@ func TestSourceAdd_ExplainsFailedConnection(t *testing.T) {
 	for want, database := range map[string]string{
 		"secrets/sources.env":  "--database-env=EBB_TEST_NEVER_SET",
 		"percent-encode":       "--database-file=" + writeTemp(t, "postgres://app:p@ss/w#1 %x@db/shop"),
-		"recipes/mysql.md":     "--database-file=" + writeTemp(t, "mysql://app:s3cret@db:3306/shop"),
+		"examples/mysql":       "--database-file=" + writeTemp(t, "mysql://app:s3cret@db:3306/shop"),
 		"host.docker.internal": "--database-file=" + writeTemp(t, "postgres://app@127.0.0.1:1/shop"),
 	} {
 		status, _, stderr := ebb(t, "source", "add", "outbox", database, "--sources", t.TempDir(), "--data", t.TempDir())

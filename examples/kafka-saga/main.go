@@ -1,5 +1,5 @@
 // Command kafka-saga connects Ebb to a credit service and a payment service that speak only Kafka. It sends
-// their commands, and delivers their replies to Ebb. docs/recipes/kafka-participant.md describes the messages.
+// their commands, and delivers their replies to Ebb. README.md describes the messages.
 //
 // It reads these variables, besides those of every Go handler:
 //

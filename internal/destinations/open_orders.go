@@ -14,7 +14,7 @@ import (
 // moveAdvice names the procedures that do not harm open orders. Ebb cannot tell a renamed event from a moved call.
 const moveAdvice = "if the service has renamed the event, list both names in `on` and in the source file, and write each event " +
 	"under only one, as docs/reference/source-files.md#rename-an-event shows; " +
-	"otherwise, keep a file on each event, as docs/recipes/move-a-call.md shows"
+	"otherwise, keep a file on each event, as examples/move-a-call shows"
 
 // History is what an installation has run so far. It decides whether a file is safe for the orders that are open.
 type History struct {

@@ -94,7 +94,7 @@ func TestNewPlan_ExplainsAMove(t *testing.T) {
 	t.Parallel()
 	const want = `pay.yaml:3:1: "pay" moves the call of pay version 1 from B to C, so an open order could get it twice or not at all ` +
 		"(if the service has renamed the event, list both names in `on` and in the source file, and write each event under only one, " +
-		"as docs/reference/source-files.md#rename-an-event shows; otherwise, keep a file on each event, as docs/recipes/move-a-call.md shows)"
+		"as docs/reference/source-files.md#rename-an-event shows; otherwise, keep a file on each event, as examples/move-a-call shows)"
 	first := deployment{files: files{fileOn("pay", "order", "[A, B]", "")}, want: "pay added 1"}
 	moved := files{fileOn("pay", "order", "[A, C]", "")}
 

@@ -161,7 +161,7 @@ func (o *Outbox) DSN(own string) (string, error) {
 	err := pgsession.CheckDSN(dsn)
 	if errors.Is(err, pgsession.ErrOtherDatabase) {
 		return "", fmt.Errorf("outbox.database: %s %w; publish its outbox to Kafka with your own Debezium connector, "+
-			"and add the topic as the source (see docs/recipes/mysql.md)", o.Database, err)
+			"and add the topic as the source (see examples/mysql)", o.Database, err)
 	}
 	if err != nil {
 		return "", fmt.Errorf("outbox.database: %s %w", o.Database, err)

@@ -13,6 +13,8 @@
 //     status, or until it succeeds if the page shows no output. It must be safe to repeat.
 //   - A "text" block after an "sh" block is its expected output. "…" stands for omitted lines or
 //     the omitted part of a line. Spacing, UUIDs, times and durations may differ.
+//   - A "text excerpt" block shows only some paragraphs of that output. Each must end where a
+//     paragraph of the output ends, unless its last line is "…".
 //
 // Other blocks are ignored.
 //
@@ -138,7 +140,7 @@ func (s *Shell) check(st step) {
 	for {
 		began := time.Now()
 		got, err := s.output(ctx, st.text)
-		if st.output == "" && err == nil || st.output != "" && matches(st.output, got) && (err == nil || repeat) {
+		if st.output == "" && err == nil || st.output != "" && st.shows(got) && (err == nil || repeat) {
 			return
 		}
 		if ctx.Err() == nil || last == "" {

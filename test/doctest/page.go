@@ -2,6 +2,7 @@ package doctest
 
 import (
 	"regexp"
+	"slices"
 	"strings"
 )
 
@@ -12,6 +13,7 @@ type step struct {
 	text      string // the file's content or the script
 	mode      string // "", "background" or "eventually"
 	output    string
+	isExcerpt bool // whether output has only some of the paragraphs
 	interrupt string
 }
 
@@ -31,6 +33,7 @@ func parse(page string) (steps []step) {
 			steps = append(steps, s)
 		case language == "text" && afterScript:
 			steps[len(steps)-1].output = s.text
+			steps[len(steps)-1].isExcerpt = s.mode == "excerpt"
 		case name != nil:
 			s.file = name[1]
 			steps = append(steps, s)
@@ -52,6 +55,24 @@ func normalize(output string) string {
 		}
 	}
 	return b.String()
+}
+
+// shows reports whether the page shows got as the step's output.
+//
+// A paragraph of an excerpt must be shown to its end. Otherwise, a page could show how an order ends, without the
+// refund that follows.
+func (s step) shows(got string) bool {
+	if !s.isExcerpt {
+		return matches(s.output, got)
+	}
+	paragraphs := strings.Split(got, "\n\n")
+	for quote := range strings.SplitSeq(s.output, "\n\n") {
+		endsWithQuote := func(paragraph string) bool { return matches("…\n"+quote, paragraph) }
+		if !slices.ContainsFunc(paragraphs, endsWithQuote) {
+			return false
+		}
+	}
+	return true
 }
 
 // matches reports whether got is the output that a page shows as want.

@@ -21,6 +21,21 @@ func TestMatches(t *testing.T) {
 	}
 }
 
+func TestStep_ShowsExcerpt(t *testing.T) {
+	t.Parallel()
+	const got = "If a: Undone\n  undo label\n  undo stock\n\nIf b: Completed\n  refund\n"
+	for excerpt, match := range map[string]bool{
+		"If a: Undone\n  undo label\n  undo stock\n":  true,
+		"If b: …\n  refund\n\nIf a: Undone\n  …\n":    true,
+		"If b: …\n  refund\n\nIf a: Completed\n  …\n": false,
+		"If b: Completed\n":                           false,
+		"If a: Undone\n  …\n  refund\n":               false,
+	} {
+		steps := parse("```sh\nebb test\n```\n```text excerpt\n" + excerpt + "```\n")
+		require.Equal(t, match, steps[0].shows(got), excerpt)
+	}
+}
+
 func TestParse(t *testing.T) {
 	t.Parallel()
 	page := "```yaml\n# a.yaml\n```\n```sh eventually\nls\n```\nIt prints:\n```text\na.yaml\n```\n" +

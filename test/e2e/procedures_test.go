@@ -11,18 +11,16 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/ebbline/ebb/test/doctest"
 	"github.com/ebbline/ebb/test/fakeapi"
 	"github.com/ebbline/ebb/test/harness"
 	"github.com/ebbline/ebb/test/testkit"
 )
 
-// liveShop is a shop that changes its files while orders are open. They are variants of those in the recipe for moving a call.
+// liveShop is a shop that changes its files while orders are open. They are variants of those in examples/move-a-call.
 type liveShop struct {
 	*harness.Installation
 	t                     *testing.T
 	cluster               *testkit.Cluster
-	recipe                string // the directory of the recipe's own files
 	sources, destinations string // directories
 	// ledger holds each order's requests, such as "old /charges".
 	ledger fakeapi.Ledger
@@ -36,15 +34,9 @@ func newLiveShop(t *testing.T) *liveShop {
 	t.Helper()
 	testkit.Slow(t)
 	t.Parallel()
-	s := &liveShop{t: t, recipe: t.TempDir(), sources: t.TempDir(), destinations: t.TempDir()}
-	page, err := os.ReadFile("../../docs/recipes/move-a-call.md")
-	require.NoError(t, err)
-	recipe, err := doctest.ParseRecipe(string(page))
-	require.NoError(t, err)
-	require.NoError(t, recipe.WriteProject(s.recipe, ""))
-
+	s := &liveShop{t: t, sources: t.TempDir(), destinations: t.TempDir()}
 	s.cluster = testkit.StartCluster(t, testkit.Databases{"shop": nil, "ebb": nil})
-	s.cluster.Exec("shop", recipeOutbox)
+	s.cluster.Exec("shop", exampleOutbox)
 	var results fakeapi.Results
 	process := results.Idempotent(func(r fakeapi.Request) fakeapi.Response {
 		s.ledger.Add(r.Aggregate, r.Destination+" "+r.Path)
@@ -64,10 +56,10 @@ func newLiveShop(t *testing.T) *liveShop {
 	return s
 }
 
-// recipeFile returns a file of the recipe, after replacing pairs of texts in it.
-func (s *liveShop) recipeFile(path string, replacements ...string) string {
+// exampleFile returns a file of the example, after replacing pairs of texts in it.
+func (s *liveShop) exampleFile(path string, replacements ...string) string {
 	s.t.Helper()
-	content, err := os.ReadFile(filepath.Join(s.recipe, path))
+	content, err := os.ReadFile(filepath.Join(examplesDir, "move-a-call", path))
 	require.NoError(s.t, err)
 	for i := 0; i < len(replacements); i += 2 {
 		require.Contains(s.t, string(content), replacements[i])
@@ -75,19 +67,19 @@ func (s *liveShop) recipeFile(path string, replacements ...string) string {
 	return strings.NewReplacer(replacements...).Replace(string(content))
 }
 
-// saveSource saves the recipe's source file, after replacing pairs of texts in it.
+// saveSource saves the example's source file, after replacing pairs of texts in it.
 func (s *liveShop) saveSource(replacements ...string) {
 	s.t.Helper()
 	const outbox = `{ table: public.outbox, database: "${env:SHOP_DSN}" }` + "\nfields: { key: aggregate_id, type: event_type }"
 	replacements = append(replacements, "{ table: shop.outbox }", outbox)
-	save(s.t, s.sources, "order", s.recipeFile("sources/order.yaml", replacements...))
+	save(s.t, s.sources, "order", s.exampleFile("sources/order.yaml", replacements...))
 }
 
-// saveAs saves one of the recipe's destination files under a name, after replacing pairs of texts in it.
+// saveAs saves one of the example's destination files under a name, after replacing pairs of texts in it.
 func (s *liveShop) saveAs(name, original string, replacements ...string) {
 	s.t.Helper()
 	replacements = append(replacements, "destination: "+original, "destination: "+name)
-	save(s.t, s.destinations, name, s.recipeFile("consumers/"+original+".yaml", replacements...))
+	save(s.t, s.destinations, name, s.exampleFile("consumers/"+original+".yaml", replacements...))
 }
 
 func (s *liveShop) apply() {
@@ -135,7 +127,7 @@ func (s *liveShop) requireRequests(order string, want ...string) {
 	require.Equal(s.t, want, s.ledger.Effects(order), "order %s", order)
 }
 
-// eitherCharge is the expression with which the recipe's refund finds the charge.
+// eitherCharge is the expression with which the example's refund finds the charge.
 const eitherCharge = "has(from.prepay) ? from.prepay.id : from.postpay.id"
 
 // This follows "Switch to another account or provider" in docs/reference/destinations/changes.md to its end. The names have
@@ -178,8 +170,8 @@ func TestProviderSwitch_RefundsALateReturn(t *testing.T) {
 	s.requireRequests("too-late", "old-charge /old/charges")
 }
 
-// This follows docs/recipes/move-a-call.md to its end, first to charge later and then to charge earlier.
-func TestMoveRecipe_ChargesABackOrderOnce(t *testing.T) {
+// This follows examples/move-a-call to its end, first to charge later and then to charge earlier.
+func TestMoveExample_ChargesABackOrderOnce(t *testing.T) {
 	s := newLiveShop(t)
 	s.saveAs("prepay", "prepay")
 	s.saveAs("refund", "refund", eitherCharge, "from.prepay.id")

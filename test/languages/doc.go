@@ -1,5 +1,5 @@
-// Package languages runs the Python, Java and Node code of docs/recipes/other-languages.md against
-// PostgreSQL and `ebb up`. Each program in testdata only serves the page's functions over HTTP.
+// Package languages runs the Python, Java and Node programs of examples/other-languages against
+// PostgreSQL and `ebb up`, with the commands of that example's README.
 //
 // The test installs libraries from PyPI, Maven Central and npm, so it requires the build tag
 // languages, which `make examples` passes.

@@ -37,31 +37,22 @@ const (
 	order = "Zoë-1"
 )
 
-const paymentsFile = `destination: payments
-on: order.placed
-base_url: "${env:PAYMENTS_URL}"
-idempotent: true
-request: { url: /payments, body: { amount: "{{ event.total }}" } }
-result: &ok [{ succeeded: status == 200 }]
-undo: { method: POST, url: /refunds, result: *ok }
-`
+const exampleDir = "../../examples/other-languages"
 
-func TestRecipe(t *testing.T) {
-	for _, language := range []struct{ name, install, run string }{
-		{
-			"Python",
-			"python3 -m venv venv && venv/bin/pip install --quiet 'psycopg[binary]==3.3.11' standardwebhooks==1.4.2",
-			"venv/bin/python server.py",
-		},
-		{
-			"Java",
-			"mvn --quiet --batch-mode dependency:copy-dependencies -DoutputDirectory=lib && javac -cp 'lib/*' Shop.java Server.java",
-			"java -cp '.:lib/*' Server",
-		},
-		{"Node", "npm install --prefix . --silent --ignore-scripts pg@8.23.1 standardwebhooks@1.4.2", "node server.mjs"},
-	} {
-		t.Run(language.name, func(t *testing.T) {
-			s := startShop(t, language.install, language.run)
+// script returns the first script in a section of the example's README.
+func script(t *testing.T, heading string) string {
+	t.Helper()
+	readme, err := os.ReadFile(filepath.Join(exampleDir, "README.md"))
+	require.NoError(t, err)
+	match := regexp.MustCompile("(?s)# " + heading + "\n.*?```sh\n(.*?)\n```").FindSubmatch(readme)
+	require.NotNil(t, match, "the README has no script under %q", heading)
+	return string(match[1])
+}
+
+func TestExample(t *testing.T) {
+	for _, language := range []string{"Python", "Java", "Node"} {
+		t.Run(language, func(t *testing.T) {
+			s := startShop(t, language)
 			s.checkFailedInsert()
 			s.checkOrder()
 			s.checkReplayedOutcomes()
@@ -70,7 +61,7 @@ func TestRecipe(t *testing.T) {
 	}
 }
 
-// shop is the recipe's service in one language, with its own installation of Ebb.
+// shop is the example's service in one language, with its own installation of Ebb.
 type shop struct {
 	*testing.T
 	url string
@@ -86,25 +77,21 @@ type outcome struct {
 	body   []byte
 }
 
-func startShop(t *testing.T, install, run string) *shop {
+func startShop(t *testing.T, language string) *shop {
 	t.Helper()
-	page, err := os.ReadFile("../../docs/recipes/other-languages.md")
-	require.NoError(t, err)
-	recipe, err := doctest.ParseRecipe(string(page))
-	require.NoError(t, err)
 	bin := t.TempDir()
 	require.NoError(t, os.Symlink(harness.Build(t), filepath.Join(bin, "ebb")))
 	sh := doctest.New(t, bin)
-	require.NoError(t, recipe.WriteProject(sh.Dir, ""))
-	require.NoError(t, os.CopyFS(sh.Dir, os.DirFS("testdata")))
-	sh.Run("mkdir consumers && cat >consumers/payments.yaml <<'END'\n" + paymentsFile + "END")
+	require.NoError(t, os.CopyFS(sh.Dir, os.DirFS(exampleDir)))
+	// The last command runs the service. Those before it enter its directory and install its libraries.
+	install, run, _ := strings.CutLast(script(t, language), "\n")
 	sh.Run(install)
 
 	leaveEmpty := func(context.Context, string) error { return nil }
 	dsn := testkit.StartCluster(t, testkit.Databases{"shop": leaveEmpty}).DSN("shop")
 	port := testkit.Port(t)
 	s := &shop{T: t, url: fmt.Sprint("http://127.0.0.1:", port), db: testkit.Pool(t, dsn)}
-	schema, err := os.ReadFile(filepath.Join(sh.Dir, "schema.sql"))
+	schema, err := os.ReadFile(filepath.Join(exampleDir, "schema.sql"))
 	require.NoError(t, err)
 	s.exec(string(schema))
 
@@ -112,10 +99,11 @@ func startShop(t *testing.T, install, run string) *shop {
 	payments := &fakeapi.API{Handler: func(r fakeapi.Request) fakeapi.Response { return fakeapi.JSON(http.StatusOK, r.Body) }}
 	proxy := httptest.NewServer(http.HandlerFunc(s.recordOutcome))
 	t.Cleanup(proxy.Close)
-	createSecret := regexp.MustCompile("(?s)```sh\n(.*?)```").FindSubmatch(page)[1]
-	sh.Env = append(sh.Env, strings.TrimSpace(sh.Output(string(createSecret))), fmt.Sprint("PORT=", port),
+	secret := strings.TrimSpace(sh.Output(script(t, "Run it")))
+	sh.Env = append(sh.Env, secret, fmt.Sprint("PORT=", port),
 		"SHOP_DSN="+dsn, "SHOP_JDBC_URL="+jdbcURL(t, dsn), "SHOP_URL="+proxy.URL, "PAYMENTS_URL="+payments.Start(t))
 	sh.Start(run)
+	sh.Run("cd ..")
 	sh.Start("ebb up --http 127.0.0.1:0")
 	sh.Await("ebb status", "…\n…outbox, read by …\n…")
 	testkit.Eventually(t, func() (bool, string) {

@@ -20,45 +20,32 @@ import (
 	"github.com/ebbline/ebb/internal/parse/yamlfile"
 	"github.com/ebbline/ebb/internal/sources"
 	"github.com/ebbline/ebb/internal/store/sagastore"
-	"github.com/ebbline/ebb/test/doctest"
 	"github.com/ebbline/ebb/test/simulation/story"
 )
 
-// The shipped files, relative to this package's directory, in which its tests run.
-const (
-	checkoutDir = "../../examples/checkout"
-	recipesDir  = "../../docs/recipes"
-)
+// examplesDir holds the shipped files. It is relative to this package's directory, in which its tests run.
+const examplesDir = "../../examples"
 
-// writeRecipe writes a recipe's project as a reader of its page would, and returns its directory.
-func (s *Simulator) writeRecipe(name string) (string, error) {
-	page := []byte(doctest.CheckoutSentence)
-	var err error
-	if name != story.Checkout {
-		page, err = os.ReadFile(filepath.Join(recipesDir, name+".md"))
-		if err != nil {
-			return "", err
+// copyExample copies an example's source and destination files, which a story may then edit, and returns their project.
+func (s *Simulator) copyExample(name string) (string, error) {
+	project := filepath.Join(s.dir, "example")
+	if err := os.RemoveAll(project); err != nil {
+		return "", err
+	}
+	for _, dir := range []string{apply.SourceDir, apply.DestinationDir} {
+		shipped := os.DirFS(filepath.Join(examplesDir, name, dir))
+		if err := os.CopyFS(filepath.Join(project, dir), shipped); err != nil {
+			return "", fmt.Errorf("copy example %s: %w", name, err)
 		}
 	}
-	recipe, err := doctest.ParseRecipe(string(page))
-	if err != nil {
-		return "", err
-	}
-	dir := filepath.Join(s.dir, "recipe")
-	if err := os.RemoveAll(dir); err != nil {
-		return "", err
-	}
-	if err := recipe.WriteProject(dir, checkoutDir); err != nil {
-		return "", fmt.Errorf("write recipe %s: %w", name, err)
-	}
-	return dir, nil
+	return project, nil
 }
 
-// install sets up the first recipe. It registers the source itself, because `ebb apply` needs Kafka to add one.
+// install sets up the first example. It registers the source itself, because `ebb apply` needs Kafka to add one.
 func (c *checkout) install(ctx context.Context, mayDeploy bool) error {
 	c.DSN = c.pool.Config().ConnString()
 	c.Slot = c.pool.Config().ConnConfig.Database // slots belong to the whole server
-	dir, err := c.writeRecipe(c.recipe)
+	dir, err := c.copyExample(c.example)
 	if err != nil {
 		return err
 	}
@@ -179,7 +166,7 @@ func destinationFiles(dir string) []yamlfile.File {
 func (c *checkout) addFlaw(dir string, m story.Move) error {
 	path := filepath.Join(dir, m.File)
 	text, err := os.ReadFile(path)
-	if errors.Is(err, fs.ErrNotExist) { // shrinking has replaced the recipe
+	if errors.Is(err, fs.ErrNotExist) { // shrinking has replaced the example
 		return errImpossible
 	}
 	if err != nil {
@@ -202,7 +189,7 @@ func (c *checkout) addFlaw(dir string, m story.Move) error {
 	return fmt.Errorf("unknown flaw %q", m.Flaw)
 }
 
-// ruleLine matches an entry of unique_by in a recipe's source file. No other key has a dot.
+// ruleLine matches an entry of unique_by in an example's source file. No other key has a dot.
 var ruleLine = regexp.MustCompile(`(?m)^  \w+\.\w+: .*\n`)
 
 // withoutLaterRules returns a source file whose unique_by lists only the create.
@@ -215,11 +202,11 @@ func withoutLaterRules(text []byte) []byte {
 	})
 }
 
-// deploy applies the files of a recipe. The shop switches to that recipe's events if Ebb accepts them all. It also
+// deploy applies the files of an example. The shop switches to that example's events if Ebb accepts them all. It also
 // does if Ebb applies a part of a deployment with a flaw, because nobody suspects one when the new calls begin.
 func (c *checkout) deploy(ctx context.Context, m story.Move) error {
-	recipe := m.What
-	dir, err := c.writeRecipe(recipe)
+	example := m.What
+	dir, err := c.copyExample(example)
 	if err != nil {
 		return err
 	}
@@ -256,14 +243,14 @@ func (c *checkout) deploy(ctx context.Context, m story.Move) error {
 	if len(refused) > 0 && !hasUnnoticedFlaw {
 		return nil
 	}
-	// The checkout is not named, so that a fault which it shows is known for every recipe that builds on it.
-	if c.recipe != story.Checkout {
-		c.deployments = append(c.deployments, "replace "+c.recipe)
+	// The checkout is not named, so that a fault which it shows is known for every example that builds on it.
+	if c.example != story.Checkout {
+		c.deployments = append(c.deployments, "replace "+c.example)
 	}
-	if recipe != story.Checkout {
-		c.deployments = append(c.deployments, "deploy "+recipe)
+	if example != story.Checkout {
+		c.deployments = append(c.deployments, "deploy "+example)
 	}
-	c.recipe = recipe
+	c.example = example
 	c.run.Reached["deploy"] = true
 	return nil
 }

@@ -21,10 +21,10 @@ const (
 	ordersPerRound = 4
 )
 
-// ExploreCheckout plays the story of a seed with one of story.Recipes, and often a deployment of another. It has 12 orders.
+// ExploreCheckout plays the story of a seed with one of story.Examples, and often a deployment of another. It has 12 orders.
 func (s *Simulator) ExploreCheckout(ctx context.Context, seed uint64) (Run, error) {
 	d := newDice(seed)
-	c, err := s.newCheckout(ctx, seed, d.drawRecipe())
+	c, err := s.newCheckout(ctx, seed, d.drawExample())
 	if err != nil {
 		return Run{}, err
 	}
@@ -36,15 +36,15 @@ func (s *Simulator) ExploreCheckout(ctx context.Context, seed uint64) (Run, erro
 	return c.run, errors.Join(err, c.dropSlot(ctx))
 }
 
-// drawRecipe prefers the plain checkout, over which most others can be deployed, and the recipes that differ most from it.
-func (d dice) drawRecipe() string {
+// drawExample prefers the plain checkout, over which most others can be deployed, and the examples that differ most from it.
+func (d dice) drawExample() string {
 	if d.percent(40) {
-		return pick(d, story.Recipes...)
+		return pick(d, story.Examples...)
 	}
 	return pick(d, story.Checkout, story.ChangeOrder, story.ChangeOrder, story.CorrectAddress, story.PartialShipments, story.TryConfirmCancel)
 }
 
-// checkoutGenerator chooses the moves of a story with a recipe.
+// checkoutGenerator chooses the moves of a story with an example.
 type checkoutGenerator struct {
 	dice
 	c *checkout
@@ -67,7 +67,7 @@ func (g *checkoutGenerator) playRound(ctx context.Context, round int) error {
 	deployments := map[int]story.Move{} // by turn
 	if round > 0 && g.percent(80) {
 		turn := ordersPerRound + g.IntN(len(turns)/2)
-		deployment := story.Move{Kind: story.Deploy, What: g.drawRecipe()}
+		deployment := story.Move{Kind: story.Deploy, What: g.drawExample()}
 		deployments[turn] = deployment
 		if g.percent(50) {
 			flawed, err := g.withFlaw(deployment)
@@ -91,12 +91,12 @@ func (g *checkoutGenerator) playRound(ctx context.Context, round int) error {
 	return g.endRound(ctx)
 }
 
-// sourceFile is the path of a recipe's source file in its project.
+// sourceFile is the path of an example's source file in its project.
 var sourceFile = filepath.Join(apply.SourceDir, story.SourceName+".yaml")
 
 // withFlaw returns a deployment in which one file is broken or missing.
 func (g *checkoutGenerator) withFlaw(m story.Move) (story.Move, error) {
-	dir, err := g.c.writeRecipe(m.What)
+	dir, err := g.c.copyExample(m.What)
 	if err != nil {
 		return m, err
 	}
@@ -116,7 +116,7 @@ func (g *checkoutGenerator) withFlaw(m story.Move) (story.Move, error) {
 	return m, nil
 }
 
-// deploy deploys a recipe. The operator may then send the latest orders to the destinations that have missed their events.
+// deploy deploys an example. The operator may then send the latest orders to the destinations that have missed their events.
 func (g *checkoutGenerator) deploy(ctx context.Context, deployment story.Move) error {
 	before := maps.Clone(g.c.eventTypes)
 	if err := g.c.play(ctx, deployment); err != nil {
@@ -193,7 +193,7 @@ func (g *checkoutGenerator) shopMoves(number int) []story.Move {
 	s := g.c.saleOf(number)
 	for range maxDraws {
 		m := g.drawShopMove(s)
-		events := s.EventsFor(m, g.c.recipe)
+		events := s.EventsFor(m, g.c.example)
 		if len(events) == 0 {
 			continue
 		}
@@ -236,7 +236,7 @@ func (g *checkoutGenerator) drawShopMove(s *sale) story.Move {
 		m.What = pick(g.dice, "", "", story.OnlyTotal, story.OnlyAddress, story.SecureCard, story.DeclinedCard, story.Unserved)
 	case story.Ship:
 		m.What = pick(g.dice, "", story.Late)
-		if g.c.recipe == story.PartialShipments {
+		if g.c.example == story.PartialShipments {
 			m.What = pick(g.dice, "", story.Parcel, story.Parcel)
 		}
 	case story.Repeat:

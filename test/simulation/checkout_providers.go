@@ -91,10 +91,10 @@ func (g *checkoutGenerator) choices(version int) []story.Move {
 
 // deployProviders applies the checkout's files for a Providers move.
 func (c *checkout) deployProviders(ctx context.Context, what string) error {
-	if c.recipe != story.Checkout {
+	if c.example != story.Checkout {
 		return errImpossible
 	}
-	dir, err := c.writeRecipe(story.Checkout)
+	dir, err := c.copyExample(story.Checkout)
 	if err != nil {
 		return err
 	}

@@ -12,7 +12,7 @@ import (
 )
 
 // The shop writes each row again at once, and once more at the end. Someone has tried to deploy the files without their rules.
-func TestRecipesIgnoreRowsWrittenTwice(t *testing.T) {
+func TestExamplesIgnoreRowsWrittenTwice(t *testing.T) {
 	s := newSimulator(t)
 	order := story.Call{Order: 1}
 	// The second card replaces one that awaits the customer, so the first attempt has a cancel.
@@ -24,8 +24,8 @@ func TestRecipesIgnoreRowsWrittenTwice(t *testing.T) {
 		{Kind: story.Return, Call: order},
 		{Kind: story.Cancel, Call: order},
 	}
-	for _, recipe := range story.Recipes {
-		moves := []story.Move{{Kind: story.Deploy, What: recipe, Flaw: story.Unruled, File: sourceFile}}
+	for _, example := range story.Examples {
+		moves := []story.Move{{Kind: story.Deploy, What: example, Flaw: story.Unruled, File: sourceFile}}
 		var repeats []story.Move
 		for i, m := range shopMoves {
 			m.Event = 100 * (i + 1) // leaves numbers for the repeats
@@ -35,7 +35,7 @@ func TestRecipesIgnoreRowsWrittenTwice(t *testing.T) {
 			moves = slices.Concat(moves, []story.Move{m, {Kind: story.Wait, For: 25 * time.Minute}}, repeats[len(repeats)-2:])
 		}
 		moves = slices.Concat(moves, repeats, []story.Move{{Kind: story.Close}})
-		run, err := s.Play(t.Context(), story.Story{Seed: 1, Recipe: recipe, Moves: moves})
+		run, err := s.Play(t.Context(), story.Story{Seed: 1, Example: example, Moves: moves})
 		require.NoError(t, err)
 		assert.Empty(t, run.Failures, "%s", run)
 		played := slices.DeleteFunc(slices.Clone(run.Story.Moves), func(m story.Move) bool { return m.Kind != story.Repeat })

@@ -27,7 +27,7 @@ var moneySeeds = flag.Int("money-seeds", 24, "the number of seeds of TestMoney, 
 // providerSeeds says that every fourth seed also has a story that changes conditions.
 const providerSeeds = 4
 
-// ending is a way in which an order of a recipe ends wrong: a signature, with the causes that a shrunk story needs.
+// ending is a way in which an order of an example ends wrong: a signature, with the causes that a shrunk story needs.
 type ending struct {
 	Failure
 	// isKnown is set for an ending that has a story in testdata.
@@ -56,8 +56,8 @@ type moneySurvey struct {
 	reached map[string]bool
 }
 
-// An ordinary order of each recipe ends right, which also shows that the providers understand the shipped files.
-func TestRecipesEndRight(t *testing.T) {
+// An ordinary order of each example ends right, which also shows that the providers understand the shipped files.
+func TestExamplesEndRight(t *testing.T) {
 	s := newSimulator(t)
 	order := story.Call{Order: 1}
 	moves := []story.Move{
@@ -77,12 +77,12 @@ func TestRecipesEndRight(t *testing.T) {
 		story.PartialShipments: "held 0, captured 1250, refunded 1250, labels [DE]",
 		story.RefundRemainder:  "held 0, captured 5450, refunded 5450, labels [DE]",
 	}
-	for _, recipe := range story.Recipes {
-		run, err := s.Play(t.Context(), story.Story{Seed: 1, Recipe: recipe, Moves: moves})
+	for _, example := range story.Examples {
+		run, err := s.Play(t.Context(), story.Story{Seed: 1, Example: example, Moves: moves})
 		require.NoError(t, err)
 		assert.Empty(t, run.Failures, "%s", run)
 		assert.False(t, run.Reached["status needs-action"], "%s", run)
-		assert.Contains(t, run.Trace(), cmp.Or(accounts[recipe], "held 0, captured 5450, refunded 1250, labels [DE]"))
+		assert.Contains(t, run.Trace(), cmp.Or(accounts[example], "held 0, captured 5450, refunded 1250, labels [DE]"))
 	}
 }
 

@@ -21,12 +21,12 @@ import (
 	"github.com/ebbline/ebb/test/simulation/story"
 )
 
-// checkout is a world that runs the files of a recipe. It keeps the world's topic, scheduler and clock. Package money
+// checkout is a world that runs the files of an example. It keeps the world's topic, scheduler and clock. Package money
 // supplies the service and the APIs, and judges the orders.
 type checkout struct {
 	*world
-	// recipe is the one whose files were last applied in full. The shop writes its events.
-	recipe string
+	// example is the one whose files were last applied in full. The shop writes its events.
+	example string
 	// source is the source file that was installed first.
 	source *sources.Spec
 	// eventTypes holds the types that each destination subscribes to.
@@ -57,9 +57,9 @@ type sentRequest struct {
 	answer string
 }
 
-// playCheckout plays a story that has a recipe.
+// playCheckout plays a story that has an example.
 func (s *Simulator) playCheckout(ctx context.Context, st story.Story) (Run, error) {
-	c, err := s.newCheckout(ctx, st.Seed, st.Recipe)
+	c, err := s.newCheckout(ctx, st.Seed, st.Example)
 	if err != nil {
 		return Run{}, err
 	}
@@ -72,12 +72,15 @@ func (s *Simulator) playCheckout(ctx context.Context, st story.Story) (Run, erro
 }
 
 // newCheckout returns a world in an empty database. The caller must call install, and in the end dropSlot.
-func (s *Simulator) newCheckout(ctx context.Context, seed uint64, recipe string) (*checkout, error) {
-	w, err := s.newEmptyWorld(ctx, story.Story{Seed: seed, Recipe: recipe})
+func (s *Simulator) newCheckout(ctx context.Context, seed uint64, example string) (*checkout, error) {
+	w, err := s.newEmptyWorld(ctx, story.Story{Seed: seed, Example: example})
 	if err != nil {
 		return nil, err
 	}
-	c := &checkout{world: w, recipe: recipe, eventTypes: map[string][]string{}, sales: map[int]*sale{}, sent: map[story.Call]sentRequest{}}
+	c := &checkout{
+		world: w, example: example,
+		eventTypes: map[string][]string{}, sales: map[int]*sale{}, sent: map[story.Call]sentRequest{},
+	}
 	return c, nil
 }
 
@@ -148,7 +151,7 @@ func (c *checkout) saleOf(number int) *sale {
 // writeEvents adds the events that the shop writes for a move to the topic.
 func (c *checkout) writeEvents(m story.Move) error {
 	s := c.saleOf(m.Order)
-	events := s.EventsFor(m, c.recipe)
+	events := s.EventsFor(m, c.example)
 	if len(events) == 0 {
 		return errImpossible
 	}

@@ -15,8 +15,8 @@
 //
 // Each call can keep its promise while the order ends wrong, for example if an operator undoes an edit that has voided
 // the old authorization. [Simulator.ExploreCheckout] searches for such endings with the same scheduler. It plays the
-// shipped files of examples/checkout and its recipes, with the shop and the providers of package money, which also judges
-// the orders. The operator takes any truthful action that Ebb accepts, replays orders, and deploys one recipe over another
+// shipped files of examples/checkout and its variants, with the shop and the providers of package money, which also judges
+// the orders. The operator takes any truthful action that Ebb accepts, replays orders, and deploys one example over another
 // with package apply. Half of those deployments begin with a file that is broken or missing. A refusal is never a failure.
 //
 // [Simulator.ExploreProviders] divides the checkout's payments between two providers by currency while orders wait, and
@@ -24,7 +24,7 @@
 //
 // Those searches do not cover yet:
 //
-//   - The recipes that are not in story.Recipes, free orders, and stock that sells out.
+//   - The examples that are not in story.Examples, free orders, and stock that sells out.
 //   - Commands that select several orders, answer sheets, other uses of --prune, and callbacks that contradict a result.
 //   - A provider that loses data or forgets a key, so a resend never takes effect.
 //   - Late or lost outcomes. The shop reads them after each move, and only a parcel can leave too late.
@@ -35,5 +35,5 @@
 //   - The driver takes the place of package worker. It claims all that is due, and imitates the circuit breaker's verdict.
 //   - An API processes a request at once. Only its response can be late or lost.
 //   - A Go handler returns at once, so it takes no locks.
-//   - There are no recoveries or erasures, and only recipes have replays. The model and the fault table cover the rest.
+//   - There are no recoveries or erasures, and only examples have replays. The model and the fault table cover the rest.
 package simulation

@@ -14,7 +14,7 @@ import (
 func (s *Simulator) Shrink(ctx context.Context, run Run, f Failure) (Run, error) {
 	k := &shrinker{play: func(st story.Story) (Run, error) { return s.Play(ctx, st) }, signature: f.Signature, best: run.Story}
 	k.best.Moves = k.best.Moves[:f.Move+1]
-	if k.best.Recipe != "" {
+	if k.best.Example != "" {
 		k.shrinkCheckout(f.Order)
 	} else {
 		k.shrinkProject(f.Order)
@@ -33,7 +33,7 @@ func (k *shrinker) shrinkProject(failing int) {
 	k.removeMoves()
 }
 
-// shrinkCheckout also replaces each recipe with the plain checkout, and each choice of a customer with the ordinary one.
+// shrinkCheckout also replaces each example with the plain checkout, and each choice of a customer with the ordinary one.
 func (k *shrinker) shrinkCheckout(failing int) {
 	if !k.tryWithout(func(m story.Move) bool { return m.Order != failing && m.Order != 0 }) {
 		k.removeOrders(failing)
@@ -42,7 +42,7 @@ func (k *shrinker) shrinkCheckout(failing int) {
 	k.removeDeployments()
 	k.removeMoves()
 	k.removeDeployments()
-	k.try(func(s *story.Story) { s.Recipe = story.Checkout })
+	k.try(func(s *story.Story) { s.Example = story.Checkout })
 	for i, m := range k.best.Moves {
 		switch m.Kind {
 		case story.Deploy:
@@ -55,14 +55,14 @@ func (k *shrinker) shrinkCheckout(failing int) {
 	k.removeMoves()
 }
 
-// removeDeployments tries to start with each deployed recipe, in case the failure needs only its files.
+// removeDeployments tries to start with each deployed example, in case the failure needs only its files.
 func (k *shrinker) removeDeployments() {
 	for i, m := range slices.Backward(k.best.Moves) {
 		if m.Kind != story.Deploy {
 			continue
 		}
 		k.try(func(s *story.Story) {
-			s.Recipe = m.What
+			s.Example = m.What
 			s.Moves = slices.Delete(s.Moves, i, i+1)
 		})
 	}
@@ -90,7 +90,7 @@ func (k *shrinker) try(change func(*story.Story)) (kept bool) {
 	if k.err != nil {
 		return false
 	}
-	hasFiles := candidate.Recipe != "" || len(candidate.Destinations) > 0
+	hasFiles := candidate.Example != "" || len(candidate.Destinations) > 0
 	if k.played > shrinkBudget || !hasFiles || reflect.DeepEqual(candidate, k.best) {
 		return false
 	}

@@ -39,7 +39,7 @@ type Run struct {
 type Failure struct {
 	oracle.Violation
 	Move int
-	// Causes lists what was unusual about an order of a recipe, such as "deploy change-order" or "skip capture". It is
+	// Causes lists what was unusual about an order of an example, such as "deploy change-order" or "skip capture". It is
 	// sorted. Once the story has been shrunk, these are what the failure needs.
 	Causes []string
 }
@@ -95,7 +95,7 @@ func (o *order) key() sagastore.Key {
 
 // Play plays a story from an empty database. A broken promise is not an error; see Run.Failures.
 func (s *Simulator) Play(ctx context.Context, st story.Story) (Run, error) {
-	if st.Recipe != "" {
+	if st.Example != "" {
 		return s.playCheckout(ctx, st)
 	}
 	w, err := s.newWorld(ctx, st.Seed, st.Project)

@@ -23,7 +23,7 @@ func TestEndings(t *testing.T) {
 	t.Parallel()
 	// Polls are far apart, so only a webhook can end a pending payment in time.
 	rarePolls := edit{"consumers/authorize.yaml", "retry: { base: 500ms, max: 10s }", "retry: { base: 1h, max: 1h }"}
-	edits := slices.Concat(diffEdits(t, guide), diffEdits(t, openOrdersRecipe), []edit{rarePolls})
+	edits := append(variantFiles(t, "open-orders"), undoLater, rarePolls)
 	in := startInstallation(t, stackConfig{cannotAbort: true}, edits...)
 	in.awaitIngestion(t)
 

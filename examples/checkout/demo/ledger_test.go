@@ -67,6 +67,8 @@ func compensate(ctx context.Context, s *stack, orderID string) error {
 	return err
 }
 
+// TestCheckout_Ledger plays the demo's orders, and some that fail. Where `ebb test --what-if` has the same story, its
+// list must agree with the ledger.
 func TestCheckout_Ledger(t *testing.T) {
 	t.Parallel()
 	in := startInstallation(t, stackConfig{})

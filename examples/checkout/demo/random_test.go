@@ -6,7 +6,6 @@ import (
 	"flag"
 	"fmt"
 	"math/rand/v2"
-	"slices"
 	"strings"
 	"sync"
 	"testing"
@@ -43,7 +42,7 @@ func TestRandomized(t *testing.T) {
 	})
 	t.Run("undo_later", func(t *testing.T) {
 		t.Parallel()
-		runRandomized(t, seed, stackConfig{cannotAbort: true}, slices.Concat(shortWaits(), diffEdits(t, guide)))
+		runRandomized(t, seed, stackConfig{cannotAbort: true}, append(shortWaits(), undoLater))
 	})
 }
 

@@ -157,10 +157,10 @@ func (p *fileParser) warnOfUnconfirmedTimeouts(root *yamlfile.Node) {
 	switch {
 	case slices.ContainsFunc(p.spec.Routes, blocksUndos):
 		p.warn(pos, "after a timeout, the earlier steps stay in effect until the callback arrives, which it may never do",
-			`add a poll and an abort, as in the recipe "Wait for a person"`)
+			`add a poll and an abort, as in examples/wait-for-a-person`)
 	case slices.ContainsFunc(p.spec.Routes, onlyCallback) && root.Get("compensation_hold").Get("count") == nil:
 		p.warn(pos, "without a poll, several timeouts in a row look like a broken webhook, so Ebb holds their undos for an operator",
-			`add a poll, as in the recipe "Wait for a person"; to accept this, set compensation_hold.count`)
+			`add a poll, as in examples/wait-for-a-person; to accept this, set compensation_hold.count`)
 	}
 }
 

@@ -202,18 +202,18 @@ func TestWatcher_HoldsChangesBackUntilTheSourceIsSetUp(t *testing.T) {
 	p.awaitProblems("^$")
 }
 
-func TestMoveRecipe_DoesNotChargeTwiceIfItsGuardIsFaulty(t *testing.T) {
+func TestMoveExample_DoesNotChargeTwiceIfItsGuardIsFaulty(t *testing.T) {
 	t.Parallel()
 	for name, flaw := range map[string]string{"typo": "whne: true\n", "refused": "after: nobody\n", "missing": ""} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			s := newShop(t, flowtest.Files{
 				"consumers/audit.yaml": auditFile("order.placed"),
-				postpayPath:            recipeFile(t, postpayPath, `"!has(from.prepay)"`, "true"),
+				postpayPath:            exampleFile(t, postpayPath, `"!has(from.prepay)"`, "true"),
 			})
 			files := maps.Clone(s.files)
-			files[prepayPath] = recipeFile(t, prepayPath)
-			files[postpayPath] = recipeFile(t, postpayPath) + flaw
+			files[prepayPath] = exampleFile(t, prepayPath)
+			files[postpayPath] = exampleFile(t, postpayPath) + flaw
 			if flaw == "" {
 				delete(files, postpayPath)
 			}
@@ -224,7 +224,7 @@ func TestMoveRecipe_DoesNotChargeTwiceIfItsGuardIsFaulty(t *testing.T) {
 			s.ship("open", "postpay")
 
 			// Once both files are applied, an operator decides whether prepay needs the order.
-			require.NoError(t, s.deploy(flowtest.Files{prepayPath: files[prepayPath], postpayPath: recipeFile(t, postpayPath)}))
+			require.NoError(t, s.deploy(flowtest.Files{prepayPath: files[prepayPath], postpayPath: exampleFile(t, postpayPath)}))
 			require.Equal(t, []string{"open"}, s.missedEvents().Aggregates)
 		})
 	}

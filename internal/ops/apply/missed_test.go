@@ -106,7 +106,7 @@ func TestRefusedDestination_DoesNotMissWhatItsPredecessorCharged(t *testing.T) {
 	s := newShop(t, chargeOn(t, "order.placed"))
 	swapped := chargeOn(t, "order.placed")
 	delete(swapped, chargePath)
-	swapped[prepayPath] = recipeFile(t, prepayPath) + "distinct_from: charge\n"
+	swapped[prepayPath] = exampleFile(t, prepayPath) + "distinct_from: charge\n"
 	require.Error(t, s.register(swapped))
 	s.place("paid", "charge")
 	s.cfg.Prune = true
@@ -118,7 +118,7 @@ func TestRefusedDestination_DoesNotMissWhatWasChargedBeforeAMove(t *testing.T) {
 	t.Parallel()
 	renamed := chargeOn(t, "order.placed")
 	delete(renamed, chargePath)
-	renamed[prepayPath] = recipeFile(t, prepayPath, "order.placed", "order.shipped") + "renamed_from: charge\non_rejected: compensate\n"
+	renamed[prepayPath] = exampleFile(t, prepayPath, "order.placed", "order.shipped") + "renamed_from: charge\non_rejected: compensate\n"
 	replaced := chargeOn(t, "order.shipped")
 	replaced["consumers/authorize.yaml"] = "{ destination: authorize, on: order.placed, handler: go }"
 

@@ -14,7 +14,6 @@ import (
 	"github.com/ebbline/ebb/internal/ops/apply"
 	"github.com/ebbline/ebb/internal/ops/provision"
 	"github.com/ebbline/ebb/internal/wording"
-	"github.com/ebbline/ebb/test/doctest"
 	"github.com/ebbline/ebb/test/testkit/flowtest"
 )
 
@@ -26,10 +25,10 @@ type shop struct {
 	files flowtest.Files
 }
 
-// newShop returns a shop with the source of the recipe for moving a call, and the given destinations.
+// newShop returns a shop with the source of examples/move-a-call, and the given destinations.
 func newShop(t *testing.T, destinations flowtest.Files) *shop {
 	t.Helper()
-	files := flowtest.Files{"sources/order.yaml": recipeFile(t, "sources/order.yaml")}
+	files := flowtest.Files{"sources/order.yaml": exampleFile(t, "sources/order.yaml")}
 	maps.Copy(files, destinations)
 	engine := flowtest.Start(t, files)
 	env := engine.Env
@@ -38,16 +37,10 @@ func newShop(t *testing.T, destinations flowtest.Files) *shop {
 	return &shop{Engine: engine, project: &project{t, cfg}, files: files}
 }
 
-// recipeFile returns a file of the recipe for moving a call, after replacing pairs of texts in it.
-func recipeFile(t *testing.T, path string, replacements ...string) string {
+// exampleFile returns a file of examples/move-a-call, after replacing pairs of texts in it.
+func exampleFile(t *testing.T, path string, replacements ...string) string {
 	t.Helper()
-	page, err := os.ReadFile("../../../docs/recipes/move-a-call.md")
-	require.NoError(t, err)
-	recipe, err := doctest.ParseRecipe(string(page))
-	require.NoError(t, err)
-	dir := t.TempDir()
-	require.NoError(t, recipe.WriteProject(dir, ""))
-	text, err := os.ReadFile(filepath.Join(dir, path))
+	text, err := os.ReadFile(filepath.Join("../../../examples/move-a-call", path))
 	require.NoError(t, err)
 	return strings.NewReplacer(replacements...).Replace(string(text))
 }
@@ -116,7 +109,7 @@ const (
 	prepayPath  = "consumers/prepay.yaml"
 	postpayPath = "consumers/postpay.yaml"
 	refundPath  = "consumers/refund.yaml"
-	// eitherCharge is the expression with which the recipe's refund finds the charge.
+	// eitherCharge is the expression with which the example's refund finds the charge.
 	eitherCharge = "has(from.prepay) ? from.prepay.id : from.postpay.id"
 )
 
@@ -128,7 +121,7 @@ func auditFile(on string) string {
 // chargeOn returns the files of the destination charge, and of one that keeps order.placed in use and makes no call.
 func chargeOn(t *testing.T, event string) flowtest.Files {
 	return flowtest.Files{
-		chargePath:             recipeFile(t, prepayPath, "prepay", "charge", "order.placed", event+"\non_rejected: compensate"),
+		chargePath:             exampleFile(t, prepayPath, "prepay", "charge", "order.placed", event+"\non_rejected: compensate"),
 		"consumers/audit.yaml": auditFile("[order.placed, order.shipped]"),
 	}
 }
@@ -171,7 +164,7 @@ func TestMove_IsReportedUntilAPruneAppliesIt(t *testing.T) {
 
 	s.useFiles(moved)
 	s.watch()
-	s.awaitProblems("^destination charge .* version 1 remains in effect: .*" + reason + ".*move-a-call.md.*--prune --dry-run`$")
+	s.awaitProblems("^destination charge .* version 1 remains in effect: .*" + reason + ".*examples/move-a-call.*--prune --dry-run`$")
 
 	s.cfg.Prune = true
 	require.NoError(t, s.register(moved))
@@ -181,7 +174,7 @@ func TestMove_IsReportedUntilAPruneAppliesIt(t *testing.T) {
 
 func TestSwitchBetweenHTTPAndGo_KeepsEarlierRefunds(t *testing.T) {
 	t.Parallel()
-	http := recipeFile(t, prepayPath, "prepay", "charge")
+	http := exampleFile(t, prepayPath, "prepay", "charge")
 	const handler = "destination: charge\non: order.placed\nhandler: go\nidempotent: true\n"
 	for name, c := range map[string]struct{ before, after string }{
 		"to Go":   {http, handler},
@@ -207,19 +200,19 @@ func TestSwitchBetweenHTTPAndGo_KeepsEarlierRefunds(t *testing.T) {
 	}
 }
 
-// prepaySwitched returns the recipe's earlier destination, with its switch on or off.
+// prepaySwitched returns the example's earlier destination, with its switch on or off.
 func prepaySwitched(t *testing.T, on bool) flowtest.Files {
-	return flowtest.Files{prepayPath: recipeFile(t, prepayPath, "when: true", fmt.Sprint("when: ", on))}
+	return flowtest.Files{prepayPath: exampleFile(t, prepayPath, "when: true", fmt.Sprint("when: ", on))}
 }
 
-func TestMoveRecipe_ChargesLater(t *testing.T) {
+func TestMoveExample_ChargesLater(t *testing.T) {
 	t.Parallel()
 	s := newShop(t, flowtest.Files{
-		prepayPath: recipeFile(t, prepayPath),
-		refundPath: recipeFile(t, refundPath, eitherCharge, "from.prepay.id"),
+		prepayPath: exampleFile(t, prepayPath),
+		refundPath: exampleFile(t, refundPath, eitherCharge, "from.prepay.id"),
 	})
 	s.place("old", "prepay")
-	require.NoError(t, s.deploy(flowtest.Files{postpayPath: recipeFile(t, postpayPath), refundPath: recipeFile(t, refundPath)}))
+	require.NoError(t, s.deploy(flowtest.Files{postpayPath: exampleFile(t, postpayPath), refundPath: exampleFile(t, refundPath)}))
 	s.place("guarded", "prepay")
 	require.NoError(t, s.deploy(prepaySwitched(t, false)))
 	s.place("new", "")
@@ -232,20 +225,20 @@ func TestMoveRecipe_ChargesLater(t *testing.T) {
 	}
 }
 
-func TestMoveRecipe_ChargesEarlier(t *testing.T) {
+func TestMoveExample_ChargesEarlier(t *testing.T) {
 	t.Parallel()
 	original := flowtest.Files{
 		"consumers/audit.yaml": auditFile("order.placed"),
-		postpayPath:            recipeFile(t, postpayPath, `"!has(from.prepay)"`, "true"),
-		refundPath:             recipeFile(t, refundPath, eitherCharge, "from.postpay.id"),
+		postpayPath:            exampleFile(t, postpayPath, `"!has(from.prepay)"`, "true"),
+		refundPath:             exampleFile(t, refundPath, eitherCharge, "from.postpay.id"),
 	}
 	s := newShop(t, original)
 	s.place("shipped", "")
 	s.ship("shipped", "postpay")
 	s.place("old", "")
 	guard := prepaySwitched(t, false)
-	guard[postpayPath] = recipeFile(t, postpayPath)
-	guard[refundPath] = recipeFile(t, refundPath)
+	guard[postpayPath] = exampleFile(t, postpayPath)
+	guard[refundPath] = exampleFile(t, refundPath)
 	require.NoError(t, s.deploy(guard))
 	s.place("guarded", "")
 	require.NoError(t, s.deploy(prepaySwitched(t, true)))
@@ -265,7 +258,7 @@ func TestMoveRecipe_ChargesEarlier(t *testing.T) {
 // provider returns the file of a destination that charges new orders under a condition, at an API of its own.
 func provider(t *testing.T, name, when string) string {
 	t.Helper()
-	return recipeFile(t, prepayPath, "prepay", name, "when: true", "when: "+when, "PAYMENTS", strings.ToUpper(name))
+	return exampleFile(t, prepayPath, "prepay", name, "when: true", "when: "+when, "PAYMENTS", strings.ToUpper(name))
 }
 
 // This follows "Switch to another account or provider" in docs/reference/destinations/changes.md.
@@ -275,7 +268,7 @@ func TestProviderSwitch_RefundsWhereTheOrderWasCharged(t *testing.T) {
 	const oldRefundPath = "consumers/old-refund.yaml"
 	refund := func(name, when string) string {
 		head := "destination: " + name + "-refund\nwhen: " + when
-		return recipeFile(t, refundPath, "destination: refund", head, eitherCharge, "from."+name+".id", "PAYMENTS", strings.ToUpper(name))
+		return exampleFile(t, refundPath, "destination: refund", head, eitherCharge, "from."+name+".id", "PAYMENTS", strings.ToUpper(name))
 	}
 	s := newShop(t, flowtest.Files{oldPath: provider(t, "old", "true"), oldRefundPath: refund("old", "true")})
 	s.place("before", "old")

@@ -7,7 +7,7 @@ import (
 	"github.com/ebbline/ebb/test/testkit/flowtest"
 )
 
-// This follows docs/recipes/move-a-call.md. The charge moves to the earlier event, which is then replayed.
+// This follows examples/move-a-call. The charge moves to the earlier event, which is then replayed.
 func TestReplay_ChargesEachOrderOnceAfterAMove(t *testing.T) {
 	t.Parallel()
 	r := newReplayer(t, flowtest.Files{

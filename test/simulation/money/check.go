@@ -171,7 +171,7 @@ func (o *Order) admitted(status string) []Fault {
 			faults = append(faults, HoldLeft) // if it was skipped while it awaited the customer
 		}
 		if e.Type == edited && e.outcome.isPartlyCompleted() && !e.outcome.appliesEdit() {
-			faults = append(faults, HoldLeft, NotAuthorized, LabelMissing, LabelLeft) // the recipe says to have someone review it
+			faults = append(faults, HoldLeft, NotAuthorized, LabelMissing, LabelLeft) // the example says to have someone review it
 		}
 	}
 	return faults

@@ -1,7 +1,7 @@
 // Package money judges an order of the checkout by its money: what the providers hold must be what the shop meant.
 //
-// It has both sides of that comparison. An [Order] is the shop's view, which follows docs/guides/checkout.md and the
-// recipes. Its [Account] is what the stock, payment and shipping providers hold for it. The providers share their state
+// It has both sides of that comparison. An [Order] is the shop's view, which follows examples/checkout and its
+// variants. Its [Account] is what the stock, payment and shipping providers hold for it. The providers share their state
 // among all calls, so a void ends the authorization that a capture needs.
 //
 // Package oracle asks whether each call kept its promise, and so it must know the promises' exceptions. This package

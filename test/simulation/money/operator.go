@@ -91,7 +91,7 @@ func (o *Order) RecordAction(action string, event int, destination string) {
 	case action == "manual" && o.Event(event).outcome.isUndoing():
 		// The operator's call is undone with the rest of its event, so a write-off stands.
 	case action == "manual" && isAboutPaidCapture:
-		// The customer has paid after all. See "Handle the outcomes" in docs/guides/checkout.md.
+		// The customer has paid after all. See "Handle the outcomes" in examples/checkout/README.md.
 		o.writtenOff = false
 	case action == "skip" && isAboutPaidCapture:
 		// Giving up a second capture of the same goods writes nothing off.

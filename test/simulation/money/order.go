@@ -80,7 +80,7 @@ func (o Outcome) isUndoing() bool {
 	return o.isUndone() || o.State == "FAILING" || o.State == "COMPENSATING"
 }
 
-// appliesEdit reports whether the shop applies the edit with this outcome, as docs/recipes/change-order.md says.
+// appliesEdit reports whether the shop applies the edit with this outcome, as examples/change-order says.
 func (o Outcome) appliesEdit() bool {
 	isEssential := func(destination string) bool { return !strings.HasPrefix(destination, "void-") }
 	return o.isCompleted() || o.isPartlyCompleted() && !slices.ContainsFunc(o.GivenUp, isEssential)

@@ -19,7 +19,7 @@ const unservedCountry = "AQ"
 const KeyLifetime = 24 * time.Hour
 
 // Account is what the providers hold for one order. They answer like those of examples/checkout/fakeapi, and also have
-// the requests that the recipes add.
+// the requests that the examples add.
 type Account struct {
 	order        int
 	payments     []payment

@@ -14,13 +14,13 @@ const (
 	orderTotal int64 = 5450
 )
 
-// EventsFor returns the events that the shop of a recipe writes for a move, or nil if it does not allow the move. It
+// EventsFor returns the events that the shop of an example writes for a move, or nil if it does not allow the move. It
 // changes nothing: the caller appends them to o.Events.
 //
-// A payload has the fields that any of the recipes reads. A careful shop writes those of both its old and its new files
+// A payload has the fields that any of the examples reads. A careful shop writes those of both its old and its new files
 // around a deployment.
-func (o *Order) EventsFor(m story.Move, recipe string) []*Event {
-	events := o.decide(m, recipe)
+func (o *Order) EventsFor(m story.Move, example string) []*Event {
+	events := o.decide(m, example)
 	number := max(m.Event, o.NextEvent())
 	for i, e := range events {
 		e.Number = number + i
@@ -36,22 +36,22 @@ func (o *Order) NextEvent() int {
 	return o.Events[len(o.Events)-1].Number + 1
 }
 
-func (o *Order) decide(m story.Move, recipe string) []*Event {
+func (o *Order) decide(m story.Move, example string) []*Event {
 	if m.Kind == story.Place {
-		return o.place(m.What, cmp.Or(m.Currency, "EUR"), recipe)
+		return o.place(m.What, cmp.Or(m.Currency, "EUR"), example)
 	}
 	if len(o.Events) == 0 {
 		return nil
 	}
 	switch m.Kind {
 	case story.Cancel:
-		return o.cancel(recipe)
+		return o.cancel(example)
 	case story.Change:
-		return o.change(m.What, recipe)
+		return o.change(m.What, example)
 	case story.Correct:
-		return o.correctAddress(recipe)
+		return o.correctAddress(example)
 	case story.Ship:
-		return o.ship(m.What, recipe)
+		return o.ship(m.What, example)
 	case story.Return:
 		return o.acceptReturn(fmt.Sprint("r-", len(o.events(returned))+1), itemPrice)
 	case story.Repeat:
@@ -69,8 +69,8 @@ func (o *Order) newEvent(eventType string, attempt int, payload map[string]any) 
 	return &Event{Type: eventType, Payload: payload, attempt: attempt}
 }
 
-// place follows docs/recipes/another-card.md.
-func (o *Order) place(what, currency, recipe string) []*Event {
+// place follows examples/another-card.
+func (o *Order) place(what, currency, example string) []*Event {
 	var events []*Event
 	if len(o.Events) > 0 {
 		previous := o.placement()
@@ -90,7 +90,7 @@ func (o *Order) place(what, currency, recipe string) []*Event {
 	e.amount = orderTotal
 	e.country = country
 	events = append(events, e)
-	if recipe == story.CorrectAddress {
+	if example == story.CorrectAddress {
 		events = append(events, o.requestLabel(attempt, country))
 	}
 	return events
@@ -109,10 +109,10 @@ func (o *Order) requestLabel(attempt int, country string) *Event {
 	return e
 }
 
-// correctAddress follows docs/recipes/correct-address.md.
-func (o *Order) correctAddress(recipe string) []*Event {
+// correctAddress follows examples/correct-address.
+func (o *Order) correctAddress(example string) []*Event {
 	requests := o.currentEvents(labelRequested)
-	if recipe != story.CorrectAddress || len(requests) == 0 || o.isCanceled() || o.placement().outcome.isUndoing() {
+	if example != story.CorrectAddress || len(requests) == 0 || o.isCanceled() || o.placement().outcome.isUndoing() {
 		return nil
 	}
 	if !requests[len(requests)-1].outcome.isUndone() || o.shipped() > 0 {
@@ -121,25 +121,25 @@ func (o *Order) correctAddress(recipe string) []*Event {
 	return []*Event{o.requestLabel(o.placement().attempt, "AT")}
 }
 
-// cancel follows the checkout, or for an order that has shipped, the recipes that have another event for that.
-func (o *Order) cancel(recipe string) []*Event {
+// cancel follows the checkout, or for an order that has shipped, the examples that have another event for that.
+func (o *Order) cancel(example string) []*Event {
 	placement := o.placement()
 	if len(o.currentEvents(canceled)) > 0 || len(o.events(remainderCanceled)) > 0 || placement.outcome.isUndone() {
 		return nil
 	}
 	unshipped := o.terms().total - o.shipped()
 	switch {
-	case recipe == story.RefundRemainder && unshipped == 0:
+	case example == story.RefundRemainder && unshipped == 0:
 		return o.acceptReturn("remainder", o.shipped()-o.sum(returned))
-	case recipe == story.PartialShipments && unshipped > 0 && o.shipped() > 0:
+	case example == story.PartialShipments && unshipped > 0 && o.shipped() > 0:
 		return []*Event{o.newEvent(remainderCanceled, placement.attempt, map[string]any{"amount": unshipped, "skus": []string{"kettle"}})}
 	}
 	return []*Event{o.newEvent(canceled, placement.attempt, map[string]any{})}
 }
 
-// change follows docs/recipes/change-order.md.
-func (o *Order) change(what, recipe string) []*Event {
-	if recipe != story.ChangeOrder || !o.isConfirmed() || o.shipped() > 0 {
+// change follows examples/change-order.
+func (o *Order) change(what, example string) []*Event {
+	if example != story.ChangeOrder || !o.isConfirmed() || o.shipped() > 0 {
 		return nil
 	}
 	old := o.terms()
@@ -165,17 +165,17 @@ func (o *Order) change(what, recipe string) []*Event {
 	return []*Event{e}
 }
 
-func (o *Order) ship(what, recipe string) []*Event {
+func (o *Order) ship(what, example string) []*Event {
 	t := o.terms()
 	amount := t.total - o.shipped()
-	if what == story.Parcel && recipe == story.PartialShipments {
+	if what == story.Parcel && example == story.PartialShipments {
 		amount = min(amount, itemPrice)
 	}
 	mayShip := o.isConfirmed()
 	if what == story.Late {
-		// The checkout's guide expects a canceled order to ship. The recipe for parcels forbids that, and that for two phases
+		// The checkout's guide expects a canceled order to ship. The example for parcels forbids that, and that for two phases
 		// ignores shipments. An edited order is left out, because its next attempt would have another total.
-		isExpected := recipe != story.PartialShipments && recipe != story.TryConfirmCancel
+		isExpected := example != story.PartialShipments && example != story.TryConfirmCancel
 		mayShip = isExpected && o.confirmed > 0 && o.shipped() == 0 && len(o.events(edited)) == 0
 	}
 	if !mayShip || amount == 0 || len(o.events(remainderCanceled)) > 0 {

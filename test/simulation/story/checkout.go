@@ -1,9 +1,9 @@
 package story
 
-// Checkout is the value of Story.Recipe for the files of examples/checkout as they are.
+// Checkout is the value of Story.Example for the files of examples/checkout as they are.
 const Checkout = "checkout"
 
-// The recipes that a story can play besides Checkout. Each is a page in docs/recipes.
+// The examples that a story can play besides Checkout. Each is a directory in examples.
 const (
 	AnotherCard      = "another-card"
 	ChangeOrder      = "change-order"
@@ -14,10 +14,12 @@ const (
 	TryConfirmCancel = "try-confirm-cancel"
 )
 
-// Recipes lists the values of Story.Recipe.
-var Recipes = []string{Checkout, AnotherCard, ChangeOrder, CorrectAddress, GracePeriod, PartialShipments, RefundRemainder, TryConfirmCancel}
+// Examples lists the values of Story.Example.
+var Examples = []string{
+	Checkout, AnotherCard, ChangeOrder, CorrectAddress, GracePeriod, PartialShipments, RefundRemainder, TryConfirmCancel,
+}
 
-// The moves for which the shop of a recipe writes events. It numbers them from Move.Event, if that number is free.
+// The moves for which the shop of an example writes events. It numbers them from Move.Event, if that number is free.
 const (
 	Place   Kind = "place"   // the customer orders, or tries another card; What is a card or Unserved
 	Cancel  Kind = "cancel"  // the customer cancels the order, or what is left of it
@@ -28,7 +30,7 @@ const (
 	Repeat  Kind = "repeat"  // the shop writes the event with the number Ref again
 )
 
-// The moves that happen at a recipe's providers.
+// The moves that happen at an example's providers.
 const (
 	Authenticate Kind = "authenticate" // the customer finishes 3-D Secure; What may be Reject or Unreported
 	Renew        Kind = "renew"        // the provider's support makes an expiring or closing card work
@@ -36,14 +38,14 @@ const (
 	LoseData     Kind = "lose-data"    // the provider behind At forgets an order, after an edit has voided one of its calls
 )
 
-// The operator's moves that only a story with a recipe has. In such a story, Act takes any action that Ebb accepts, and
+// The operator's moves that only a story with an example has. In such a story, Act takes any action that Ebb accepts, and
 // Edit adds a comment to a file.
 const (
-	Deploy Kind = "deploy" // applies the files of the recipe What without --prune; one of them may have a Flaw
+	Deploy Kind = "deploy" // applies the files of the example What without --prune; one of them may have a Flaw
 	Replay Kind = "replay" // replays an order to a destination in the mode What: "missed", "resend" or "redo"
 )
 
-// The moves that change conditions. Choose is also possible without a recipe, and then applies to the destination At.
+// The moves that change conditions. Choose is also possible without an example, and then applies to the destination At.
 const (
 	Providers Kind = "providers" // applies the files for What: ByCurrency, SecondOff or SecondPruned
 	Choose    Kind = "choose"    // chooses the conditions What for version Ref of FirstProvider, or else for its latest change
@@ -86,7 +88,7 @@ const (
 	ClosingCard  = "closing"  // is closed after the capture, so that refunds are refused
 )
 
-// Other values of Move.What in a story with a recipe.
+// Other values of Move.What in a story with an example.
 const (
 	Unserved    = "unserved"     // the carrier does not serve the address
 	OnlyTotal   = "only-total"   // the address stays the same

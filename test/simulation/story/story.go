@@ -22,8 +22,8 @@ import (
 type Story struct {
 	// Seed decides the event IDs, and the order in which concurrent calls finish.
 	Seed uint64 `yaml:"seed"`
-	// Recipe is one of Recipes, whose shipped files then take the place of Project. Such a story is judged by its money.
-	Recipe  string `yaml:"recipe,omitempty"`
+	// Example is one of Examples, whose shipped files then take the place of Project. Such a story is judged by its money.
+	Example string `yaml:"example,omitempty"`
 	Project `yaml:",inline"`
 	Moves   []Move `yaml:"moves"`
 }
@@ -73,9 +73,9 @@ type Move struct {
 	// Flaw is what is wrong with one file of a deployment, or "" for nothing. File is its path in the project.
 	Flaw string `yaml:"flaw,omitempty"`
 	File string `yaml:"file,omitempty"`
-	// Currency is that of an order which is placed with a recipe. The default is EUR.
+	// Currency is that of an order which is placed with an example. The default is EUR.
 	Currency string `yaml:"currency,omitempty"`
-	// WithoutResponse makes the operator of a recipe record a call without its response.
+	// WithoutResponse makes the operator of an example record a call without its response.
 	WithoutResponse bool `yaml:"without_response,omitempty"`
 }
 
@@ -153,8 +153,8 @@ func (s Story) String() string { return s.Annotated(nil) }
 
 // Annotated is like String, but follows each move with the comments that have its index.
 func (s Story) Annotated(comments map[int][]string) string {
-	if s.Recipe != "" {
-		return fmt.Sprintf("seed: %d\nrecipe: %s\n%s", s.Seed, s.Recipe, s.AnnotatedMoves(comments))
+	if s.Example != "" {
+		return fmt.Sprintf("seed: %d\nexample: %s\n%s", s.Seed, s.Example, s.AnnotatedMoves(comments))
 	}
 	var b strings.Builder
 	fmt.Fprintf(&b, "seed: %d\nsource: %s\ndestinations:\n", s.Seed, oneLine(s.Source))

@@ -1,7 +1,7 @@
 # A resend to a provider that has lost an edited order asks about the voided authorization, and
 # restores only the new one.
 seed: 1
-recipe: change-order
+example: change-order
 moves:
   - {move: place, order: 1, event: 1}
   - {move: change, what: only-total, order: 1, event: 2}

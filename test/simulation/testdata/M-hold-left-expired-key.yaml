@@ -1,6 +1,6 @@
 # An authorization in doubt is not resent after a day, unless its file says that keys last longer.
 seed: 1
-recipe: checkout
+example: checkout
 moves:
   - {move: answer, what: lose-response, order: 1, event: 1, at: authorize}
   - {move: place, order: 1, event: 1}

@@ -1,6 +1,6 @@
 # An order needs action while an authorization in doubt may stand beside a manual one.
 seed: 1
-recipe: checkout
+example: checkout
 moves:
   - {move: answer, what: lose-response, order: 1, event: 1, at: authorize}
   - {move: place, order: 1, event: 1}

@@ -1,7 +1,7 @@
 # Ebb refuses to resend a payment that an operator has made by hand, because the provider would
 # authorize the total a second time.
 seed: 1
-recipe: checkout
+example: checkout
 moves:
   - {move: answer, what: unreachable, order: 1, event: 1, at: authorize}
   - {move: place, order: 1, event: 1}

@@ -1,6 +1,6 @@
 # An authorization in doubt is not resent to another address, even by a retry.
 seed: 1
-recipe: checkout
+example: checkout
 moves:
   - {move: answer, what: lose-response, order: 1, event: 1, at: authorize}
   - {move: place, order: 1, event: 1}

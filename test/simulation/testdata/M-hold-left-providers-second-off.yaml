@@ -1,6 +1,6 @@
 # The new conditions of a rollback move a waiting order to the first provider, and the second one skips it.
 seed: 1
-recipe: checkout
+example: checkout
 moves:
   - {move: providers, what: by-currency}
   - {move: pause, at: stock}

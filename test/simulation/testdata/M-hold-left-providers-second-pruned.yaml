@@ -1,6 +1,6 @@
 # An order that waits for its stock while a split by currency is rolled back is authorized only once.
 seed: 1
-recipe: checkout
+example: checkout
 moves:
   - {move: providers, what: by-currency}
   - {move: pause, at: stock}

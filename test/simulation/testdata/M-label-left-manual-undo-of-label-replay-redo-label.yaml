@@ -1,6 +1,6 @@
 # An edit that is written during a redo needs action, because it names the old label.
 seed: 4161612043
-recipe: change-order
+example: change-order
 moves:
   - {move: answer, what: reject, order: 11, event: 1, at: label, undo: true}
   - {move: place, order: 11, event: 1}

@@ -1,7 +1,7 @@
 # Ebb refuses to backfill a label for order.placed, because the order has that call for
 # label.requested.
 seed: 7
-recipe: correct-address
+example: correct-address
 moves:
   - {move: pause, at: stock}
   - {move: place, order: 9, event: 3}

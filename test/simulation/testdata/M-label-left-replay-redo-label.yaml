@@ -1,7 +1,7 @@
 # An operator undoes an edit that was written during a redo, and the next edit voids the label that
 # the redo has bought.
 seed: 1
-recipe: change-order
+example: change-order
 moves:
   - {move: place, order: 1, event: 1}
   - {move: pause, at: label}

@@ -1,7 +1,7 @@
 # An order still gets its payment and its label after an operator records its stock as no longer
 # needed.
 seed: 1
-recipe: correct-address
+example: correct-address
 moves:
   - {move: pause, at: stock}
   - {move: place, order: 1, event: 1}

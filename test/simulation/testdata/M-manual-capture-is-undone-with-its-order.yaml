@@ -1,7 +1,7 @@
 # A capture that an operator records while its order is being undone is refunded with the rest of
 # the order.
 seed: 4011468150
-recipe: checkout
+example: checkout
 moves:
   - {move: place, order: 1, event: 1}
   - {move: answer, what: reject, order: 1, event: 2, at: capture}

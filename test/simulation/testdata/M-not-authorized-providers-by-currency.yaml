@@ -1,6 +1,6 @@
 # An order that waits for its stock while its currency moves to a second provider is still authorized by the first.
 seed: 1
-recipe: checkout
+example: checkout
 moves:
   - {move: pause, at: stock}
   - {move: place, order: 1, event: 1, currency: USD}

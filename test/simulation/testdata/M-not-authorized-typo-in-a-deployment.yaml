@@ -1,7 +1,7 @@
-# A typo in one file holds back the recipe's other files, and all of them take effect once it is
+# A typo in one file holds back the example's other files, and all of them take effect once it is
 # corrected.
 seed: 1
-recipe: checkout
+example: checkout
 moves:
   - {move: place, order: 1, event: 1}
   - {move: deploy, what: change-order, flaw: typo, file: consumers/authorize.yaml}

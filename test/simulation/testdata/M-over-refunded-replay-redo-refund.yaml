@@ -1,6 +1,6 @@
 # Ebb refuses to redo a refund, because it has no undo and would be made twice.
 seed: 24
-recipe: checkout
+example: checkout
 moves:
   - {move: place, order: 11, event: 1}
   - {move: ship, order: 11, event: 3}

@@ -1,6 +1,6 @@
 # Ebb refuses to redo the capture of a parcel, because it has no undo and would be made twice.
 seed: 1
-recipe: partial-shipments
+example: partial-shipments
 moves:
   - {move: place, order: 1, event: 1}
   - {move: ship, what: parcel, order: 1, event: 2}

@@ -1,6 +1,6 @@
 # An order ships without a question after a resend that the provider has recognized.
 seed: 1
-recipe: checkout
+example: checkout
 moves:
   - {move: place, order: 1, event: 1}
   - {move: replay, what: resend, order: 1, at: authorize}

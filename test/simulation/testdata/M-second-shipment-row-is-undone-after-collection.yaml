@@ -1,7 +1,7 @@
 # Once an operator has collected the money for a late parcel, undoing a second row for that parcel
 # refunds nothing.
 seed: 4069728823
-recipe: checkout
+example: checkout
 moves:
   - {move: place, order: 7, event: 1}
   - {move: act, what: cancel, order: 7, event: 1}

@@ -1,6 +1,6 @@
 # A cancel crosses the parcel, and stopping at the refused void keeps the authorization for the capture.
 seed: 1
-recipe: another-card
+example: another-card
 moves:
   - {move: answer, what: reject, order: 1, event: 1, at: label, undo: true}
   - {move: place, order: 1, event: 1}

@@ -1,7 +1,7 @@
 # An order reads Completed if its first attempt is paid for and kept, although an operator has
 # undone the second attempt.
 seed: 1
-recipe: try-confirm-cancel
+example: try-confirm-cancel
 moves:
   - {move: delay, order: 1, event: 1, at: capture}
   - {move: place, order: 1, event: 1}

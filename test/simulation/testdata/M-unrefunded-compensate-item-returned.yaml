@@ -1,7 +1,7 @@
 # An order reads Change undone once an operator has dropped a refund by undoing a return that was
 # waiting for its turn.
 seed: 1
-recipe: checkout
+example: checkout
 moves:
   - {move: place, order: 1, event: 1}
   - {move: delay, order: 1, event: 2, at: capture}

@@ -1,7 +1,7 @@
 # An operator who has given up on a late parcel's capture can collect the money under a second row,
 # and the order still reads Partly completed.
 seed: 800912
-recipe: checkout
+example: checkout
 moves:
   - {move: place, order: 6, event: 2}
   - {move: cancel, order: 6, event: 3}

@@ -1,7 +1,7 @@
 # An operator who has undone a late shipment can collect the money under a second row, and the order
 # still reads Undone.
 seed: 2081334962
-recipe: checkout
+example: checkout
 moves:
   - {move: place, order: 6, event: 1}
   - {move: repeat, order: 6, event: 2, ref: 1}

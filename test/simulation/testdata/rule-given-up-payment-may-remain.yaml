@@ -1,7 +1,7 @@
 # If an operator gives up on a payment that awaits the customer, the outcome says that its effect
 # may remain.
 seed: 200060
-recipe: checkout
+example: checkout
 moves:
   - {move: place, what: 3ds, order: 12, event: 3}
   - {move: place, what: 3ds, order: 12, event: 4}

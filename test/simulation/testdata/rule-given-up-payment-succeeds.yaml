@@ -1,7 +1,7 @@
 # If the customer completes a payment that an operator has given up, the label waits until the
 # operator records that success.
 seed: 1
-recipe: checkout
+example: checkout
 moves:
   - {move: place, what: 3ds, order: 1, event: 1}
   - {move: act, what: skip, order: 1, event: 1, at: authorize}

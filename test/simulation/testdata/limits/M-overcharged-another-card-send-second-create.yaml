@@ -1,7 +1,7 @@
 # The customer pays twice because an operator knowingly sends a second create, which Ebb has parked
 # to prevent that.
 seed: 1
-recipe: try-confirm-cancel
+example: try-confirm-cancel
 moves:
   - {move: delay, order: 1, event: 1, at: capture}
   - {move: place, order: 1, event: 1}

@@ -1,0 +1,5 @@
+aggregate: order
+outbox: { table: public.outbox, database: "${env:SHOP_DSN}" }
+fields: { key: aggregate_id, type: event_type, time: created_at }
+created_by: order.placed
+unique_by: { order.placed: once }

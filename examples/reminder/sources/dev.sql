@@ -1,0 +1,10 @@
+-- The service's outbox. `ebb up` runs this file in its development database.
+CREATE SCHEMA IF NOT EXISTS billing;
+
+CREATE TABLE IF NOT EXISTS billing.reminder_outbox (
+    id          uuid        PRIMARY KEY DEFAULT gen_random_uuid(),
+    aggregateid text        NOT NULL,
+    type        text        NOT NULL,
+    payload     jsonb       NOT NULL,
+    created_at  timestamptz NOT NULL DEFAULT clock_timestamp()
+);
