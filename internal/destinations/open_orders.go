@@ -33,8 +33,10 @@ func (h History) CheckFile(file *config.Spec) error {
 	return h.checkHandlerSwitch(file)
 }
 
-// checkHandlerSwitch refuses a change between HTTP and Go under one name. Only a name's latest version makes calls,
-// and it could not send the undos that the other kind has stored. After a rename, the former name still sends them.
+// checkHandlerSwitch refuses a change between HTTP and Go under one name. Only a name's latest
+// version makes calls, and it could not send the undos that the other kind has stored. After a
+// rename, the former name still sends them. A prune does not lift the refusal, because a rename is
+// always possible.
 func (h History) checkHandlerSwitch(file *config.Spec) error {
 	last := sagastore.Latest(h.Versions)[file.Name]
 	if last == nil || !slices.Contains(h.Succeeded, file.Name) {
@@ -59,6 +61,14 @@ func (h History) checkHandlerSwitch(file *config.Spec) error {
 // MoveError refuses a move: a file that both drops and adds an event type, compared with a version that it replaces.
 // If a charge moves from order.placed to order.shipped, the orders between those events are charged twice. If it moves
 // the other way, they are never charged. A change of source is a move too, even if the event types keep their names.
+//
+// Ebb does not count those orders, because it cannot know which will get another event. For the
+// same reason, the safe procedure keeps a file on each event for good: nobody knows when an old
+// order has had its last one.
+//
+// An addition that is followed by a drop is not refused. The addition looks like any other, and
+// holding back the drop would prolong the double calls and block rollbacks. It is also the right
+// way to rename an event type, which Ebb cannot tell from a move.
 type MoveError struct {
 	from *sagastore.Version
 	to   *config.Spec

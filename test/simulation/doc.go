@@ -9,6 +9,17 @@
 // A generated story has comments that say what Ebb did, which stop being true once the fault is fixed. To keep the story
 // in testdata, replace them with a header: a comment of one sentence, at the top of the file, that says what it proves.
 //
+// A regression test is a story, and not a seed, because a seed means something else after any
+// change to a generator or to Ebb's offers. Each story's trace is stored too, because the oracle
+// accepts every ending that keeps the promises, and a fault can change a story without breaking
+// one. A trace has no stored fields or times, which a refactoring may change.
+//
+// Only an order's first violation counts, because the later ones are usually its consequences. A
+// common fault can therefore hide a rare one until it is fixed.
+//
+// The simulation runs on PostgreSQL. A store in memory would be faster, but statuses, holds and
+// findings are partly SQL.
+//
 // This package is not a supported API, and can change in any release.
 //
 // # Judging by money
@@ -18,6 +29,11 @@
 // shipped files of examples/checkout and its variants, with the shop and the providers of package money, which also judges
 // the orders. The operator takes any truthful action that Ebb accepts, replays orders, and deploys one example over another
 // with package apply. Half of those deployments begin with a file that is broken or missing. A refusal is never a failure.
+//
+// A deployment is one pass without a dry run, as a watcher makes it. A stored story excuses each
+// failure that has all of its causes. Unlike a list of seeds, that still holds after a change of
+// Ebb, but a known fault can hide another with the same causes. The search prints such a failure if
+// its signature is new.
 //
 // [Simulator.ExploreProviders] divides the checkout's payments between two providers by currency while orders wait, and
 // rolls that back. Its operator chooses the new conditions only if every waiting order has an unsent call at both.

@@ -12,6 +12,13 @@
 //   - it needs action, or
 //   - its status says that something is missing, and its outcomes say what.
 //
+// The operator never lies. Only two decisions change what the shop means: undoing the whole order,
+// and declaring a call as no longer needed. Undoing one event does not, because the goods stay
+// shipped.
+//
+// The providers are not those of the example, which are in another module and cannot capture in
+// parts.
+//
 // All amounts are in cents.
 //
 // This package is not a supported API, and can change in any release.
