@@ -22,7 +22,7 @@ var (
 	link        = regexp.MustCompile(`\]\(([^)\s]+)\)`)
 	headingLine = regexp.MustCompile(`(?m)^#+ (.+)$`)
 	// pagePath also matches at the end of a URL, as in the runbook links of alerts.
-	pagePath = regexp.MustCompile(`(?:^|[^\w/.-]|\.\./|/blob/\w+/)(docs/[\w/.-]+\.md(?:#[\w-]+)?)`)
+	pagePath = regexp.MustCompile(`(?:^|[^\w/.-]|\.\./|/blob/\w+/)((?:docs|examples)/[\w/.-]+\.md(?:#[\w-]+)?)`)
 )
 
 // repositoryFiles returns the slash-separated paths of all files except build output and local
@@ -93,7 +93,7 @@ func TestLinks_Resolve(t *testing.T) {
 			}
 		}
 		for line := range strings.Lines(read(t, name)) {
-			if !strings.Contains(line, "docs/") { // much faster than the pattern
+			if !strings.Contains(line, ".md") { // much faster than the pattern
 				continue
 			}
 			for _, m := range pagePath.FindAllStringSubmatch(line, -1) {

@@ -59,15 +59,13 @@ func TestHandler_ServesEveryPageAndWhatItLinksTo(t *testing.T) {
 	require.Contains(t, served, Path+troubleshootingPage)
 }
 
-func TestHandler_KeepsTheTextOfALinkThatItCannotServe(t *testing.T) {
+func TestHandler_NamesTheFileOfALinkThatItCannotServe(t *testing.T) {
 	t.Parallel()
 	source, err := docs.Pages.ReadFile(indexPage)
 	require.NoError(t, err)
-	require.Contains(t, string(source), "[Architecture](../ARCHITECTURE.md)")
+	require.Contains(t, string(source), "The [examples](../examples/README.md) are")
 
-	body := get(t, Path+indexPage).Body.String()
-	require.Contains(t, body, "Architecture")
-	require.NotContains(t, body, "ARCHITECTURE.md")
+	require.Contains(t, get(t, Path+indexPage).Body.String(), "The examples (examples/README.md) are")
 }
 
 func TestHandler_ServesOnlyPages(t *testing.T) {

@@ -57,8 +57,8 @@ func isPage(name string) bool {
 	return err == nil && path.Ext(name) == ".md"
 }
 
-// dropMissingTargets removes the images of a page in dir, and turns its links to files that are
-// not embedded into plain text.
+// dropMissingTargets removes the images of a page in dir, and replaces each link to a file that
+// is not embedded with its text and the file's path.
 func dropMissingTargets(parent ast.Node, dir string) {
 	var next ast.Node
 	for node := parent.FirstChild(); node != nil; node = next {
@@ -69,7 +69,7 @@ func dropMissingTargets(parent ast.Node, dir string) {
 			parent.RemoveChild(parent, node)
 		case *ast.Link:
 			if !isServed(dir, string(node.Destination)) {
-				replaceWithChildren(node)
+				replaceWithPath(node, dir)
 			}
 		}
 	}
@@ -81,12 +81,16 @@ func isServed(dir, destination string) bool {
 	return file == "" || strings.Contains(file, "://") || isPage(path.Join(dir, file))
 }
 
-func replaceWithChildren(node ast.Node) {
-	parent := node.Parent()
-	for node.HasChildren() {
-		parent.InsertBefore(parent, node, node.FirstChild())
+// replaceWithPath replaces a link in a page of dir with text such as "the checkout (examples/checkout/README.md)".
+// The path is the same in the repository and in the release archive.
+func replaceWithPath(link *ast.Link, dir string) {
+	file, _, _ := strings.Cut(string(link.Destination), "#")
+	location := ast.NewString([]byte(" (" + path.Join("docs", dir, file) + ")"))
+	parent := link.Parent()
+	for link.HasChildren() {
+		parent.InsertBefore(parent, link, link.FirstChild())
 	}
-	parent.RemoveChild(parent, node)
+	parent.ReplaceChild(parent, link, location)
 }
 
 var notInAnchor = regexp.MustCompile(`[^\pL\pN _-]`)
