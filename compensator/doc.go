@@ -41,7 +41,7 @@
 //
 // For example, a rotated password applies to the refund of an old order, but a new field in the
 // undo's body does not. Only an operator replaces a stored undo, by retrying one that has parked
-// without an effect. docs/reference/destinations/changes.md lists every setting.
+// without an effect. docs/guides/changes.md#edit-a-destination lists every setting.
 //
 // # Invariants
 //

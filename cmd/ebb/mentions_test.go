@@ -163,7 +163,7 @@ func passages(t *testing.T) []passage {
 			all = append(all, goPassages(t, path)...)
 		case slices.Contains([]string{".md", ".html", ".js", ".json", ".sql", ".yaml", ".yml"}, filepath.Ext(name)):
 			text, err := os.ReadFile(path)
-			all = append(all, passage{where: path, text: string(text)})
+			all = append(all, passage{where: path, text: strings.ReplaceAll(string(text), " -->", "")}) // the end of a comment is no flag
 			return err
 		}
 		return nil

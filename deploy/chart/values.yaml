@@ -77,7 +77,7 @@ compensator:
 
 console:
   replicas: 1
-  # The name of a Secret with the key users.yaml; see docs/guides/access-control.md. Its keys become files in
+  # The name of a Secret with the key users.yaml; see docs/guides/security.md#list-your-users. Its keys become files in
   # /etc/ebb/users. With it, the console requires sign-in and has a Service. Without it, the console is reachable only
   # with `kubectl port-forward`, and anyone who may run that has full access.
   usersSecret: ""

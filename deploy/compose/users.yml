@@ -1,5 +1,5 @@
 # Requires sign-in to the console and its API, for the users in secrets/users/users.yaml.
-# See docs/guides/access-control.md.
+# See docs/guides/security.md#list-your-users.
 #
 #   COMPOSE_FILE=docker-compose.yml:deploy/compose/users.yml deploy/compose/deploy
 

@@ -15,7 +15,7 @@ import (
 // errUnusable means that the fault lies with one reply, which must not hold up the others.
 var errUnusable = errors.New("unusable reply")
 
-// unusableStatuses are those with which Ebb refuses one result. See docs/reference/callbacks.md.
+// unusableStatuses are those with which Ebb refuses one result. See docs/reference/destinations/pending.md#results-by-webhook.
 var unusableStatuses = []int{
 	http.StatusBadRequest, http.StatusNotFound, http.StatusConflict, http.StatusGone,
 	http.StatusRequestEntityTooLarge, http.StatusUnprocessableEntity,

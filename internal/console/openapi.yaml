@@ -251,7 +251,7 @@ paths:
     post:
       tags: [destinations]
       summary: Deliver a result that a destination reported by webhook
-      description: Idempotent, and needs no reason. Viewers cannot call it, and a callback token only for its destinations. See docs/reference/callbacks.md.
+      description: Idempotent, and needs no reason. Viewers cannot call it, and a callback token only for its destinations. See docs/reference/destinations/pending.md#results-by-webhook.
       x-role: callback
       requestBody:
         required: true

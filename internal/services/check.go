@@ -103,7 +103,7 @@ func (c fileCheck) checkRegistered(ctx context.Context, store *sagastore.Store) 
 	for _, v := range withoutFile {
 		if destinations.IsHandler(v) && !c.isServed(next, v.Name) {
 			errs = append(errs, fmt.Errorf("destination %s has no file, but is still in use, so its orders would wait; keep its "+
-				"handler until you have removed it and its last call is made; see docs/guides/apply.md#remove-a-source-or-destination", v.Name))
+				"handler until you have removed it and its last call is made; see docs/guides/changes.md#remove-a-source-or-destination", v.Name))
 		}
 	}
 	for _, v := range versions {

@@ -106,7 +106,7 @@ func writeUsers(dir string) error {
 	if err != nil {
 		return err
 	}
-	text := fmt.Appendf(nil, `# Who may use the console and its API; see docs/guides/access-control.md. The token of admin is in %s.
+	text := fmt.Appendf(nil, `# Who may use the console and its API; see docs/guides/security.md#list-your-users. The token of admin is in %s.
 # If you lose it, see "Create a token" in that guide, and replace the hash below.
 users:
   - { name: admin, role: admin, token_sha256: "%x" }

@@ -17,7 +17,7 @@ var errTryLater = errors.New("try again later")
 
 // forwardPaymentWebhook tells Ebb which payment has changed. Ebb then asks the provider for the
 // result, so a webhook that is forged, repeated or out of order costs only a poll. See
-// docs/reference/callbacks.md.
+// docs/reference/destinations/pending.md#results-by-webhook.
 func (ebb Ebb) forwardPaymentWebhook(r *http.Request) error {
 	var webhook struct {
 		PaymentID string `json:"paymentId"`

@@ -14,7 +14,7 @@ import (
 
 // Config configures a Gate.
 type Config struct {
-	// UsersFile is the path of the users file, described in docs/guides/access-control.md. If empty,
+	// UsersFile is the path of the users file, described in docs/guides/security.md#list-your-users. If empty,
 	// authentication is disabled and every request has full access.
 	UsersFile string
 	// AnonymousName is the user name assigned to all requests when there is no users file.
