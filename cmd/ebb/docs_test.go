@@ -51,7 +51,7 @@ func TestOperatorGuides_MentionValidCommands(t *testing.T) {
 	testkit.Slow(t)
 	t.Parallel()
 	for _, page := range strings.Fields(`reference/monitoring guides/troubleshoot guides/replay guides/security
-		guides/recovery guides/apply guides/deploy guides/kubernetes guides/managed-services guides/one-process`) {
+		guides/recovery guides/changes guides/deploy guides/kubernetes guides/managed-services guides/one-process`) {
 		for _, m := range inlineCommand.FindAllStringSubmatch(readDoc(t, page), -1) {
 			// An unknown command or flag causes an error before --help is handled.
 			status, _, stderr := ebb(t, append(splitArgs(m[1]), "--help")...)
