@@ -1,5 +1,5 @@
-// Package simulation searches for orders that break the promises of docs/guarantees.md. `make simulate` runs it, and
-// CONTRIBUTING.md says what to do about a failure.
+// Package simulation searches for orders that break the promises of docs/guarantees.md, other than by the exceptions of
+// docs/limits.md. `make simulate` runs it, and CONTRIBUTING.md says what to do about a failure.
 //
 // A seed decides a project and up to 30 orders: what the service writes, how the APIs answer, what is delayed, and
 // which offers the operator takes. [Simulator.Explore] makes those moves against the real store, endpoints, advice and
