@@ -8,6 +8,7 @@
 # event. It delivers the event to this destination with the direction do, by metadata.ebb_key.
 # If the step is still in doubt, the event finishes it. If Ebb has concluded that the call had no effect, the
 # event opens a conflict. Accept that, and Ebb releases the payment of an undone order.
+# An authorization that expires opens a conflict too.
 #
 # A payment that requires 3-D Secure stays pending, and the event lets its order continue as soon as the
 # customer has authenticated. The outcome masks the payment's client_secret, so fetch that from Stripe.

@@ -9,11 +9,13 @@
 # Stripe may complete a capture after it has answered with a 500. Your webhook handler verifies each
 # payment_intent.succeeded event. It delivers the event to this destination with the direction do, by
 # metadata.ebb_capture_key. Look for that field first, because a captured payment also has the ebb_key of its
-# authorization.
+# authorization. If the step is still in doubt, the event finishes it. If Ebb has concluded that the call had no
+# effect, the event opens a conflict. Accept that, and Ebb refunds the payment of an undone order.
 #
 # A refund can fail up to 30 days after it has succeeded, which Stripe reports only by webhook. Your webhook handler
 # verifies each refund.created, refund.updated and refund.failed event. It delivers the event to this
 # destination with the direction undo, by metadata.ebb_undo_key or else by the refund's ID.
+# The exception is a refund with metadata.ebb_key, which belongs to stripe-refund.
 # If several refunds made outside Ebb cover a payment, Ebb may know only one of them. It answers the
 # others' webhooks with 503, so your handler must report their failures to an operator.
 #

@@ -28,7 +28,7 @@ func fit(c *call, _ *Evaluator, args []ref.Val) ref.Val {
 }
 
 // wrap breaks a string into a limited number of lines of a given width. It breaks at white space, and
-// within a word only if that is wider than a line.
+// within a word only if that is wider than a line. It takes any run of white space for one space.
 func wrap(c *call, ev *Evaluator, args []ref.Val) ref.Val {
 	s, width, maxLines, ok := stringAndLimits(args)
 	if !ok || width == 0 {

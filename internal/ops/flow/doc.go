@@ -94,7 +94,7 @@
 // package dryrun.
 //
 // If the flow states no output, that of a stand-in is empty, except for the ID that callback.id reads. Its poll repeats
-// the pending output.
+// the pending output. A flow states the output of an undo in the same way as that of a call.
 //
 // # Invariants
 //
