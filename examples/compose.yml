@@ -1,4 +1,4 @@
-# Adds the ledger handler and its database to docker-compose.yml. See "In Go" in the top-level README.md.
+# Adds the ledger handler and its database to docker-compose.yml. See ledger/README.md.
 services:
   ledger:
     extends: { file: deploy/compose/handler.yml, service: handler }
