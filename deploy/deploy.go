@@ -9,9 +9,9 @@
 // secret by default.
 //
 // The chart is copied to a project's root, because it can read only the files below its own
-// directory. Links from a subdirectory would not work, because Flux omits them. Nor would a
-// dependency, which cannot read its parent's files. The chart also leaves out some things on
-// purpose:
+// directory. Links from a subdirectory would not work, because Flux omits them. Nor could
+// Ebb's chart be a dependency of the project's, because a dependency cannot read its parent's
+// files. The chart also leaves out some things on purpose:
 //
 //   - It does not replace a pod when the value of a Secret changes. That needs Helm's lookup, which
 //     Argo CD does not support.

@@ -46,7 +46,7 @@
 //
 // # Contracts
 //
-// [CheckContract] proves most against the real system, such as a database or a provider's sandbox. Set
+// Run [CheckContract] against the real system if you can, such as a database or a provider's sandbox. Set
 // Contract.Effects for every call that changes something, even one without an undo, such as an email. It reveals a
 // duplicate even if both calls return the same output.
 //

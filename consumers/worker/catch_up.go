@@ -14,7 +14,7 @@ import (
 //
 // A timer alone would not do, because it can run out before the other services resume. A running
 // consumer does not wait like this, because only the monitor can confirm that a stream has caught
-// up. Every delayed call would be late, and none would be made without a monitor.
+// up. If it did wait, every delayed call would be late, and none would be made without a monitor.
 
 // mustCatchUp reports whether a delayed or lost call could overtake a cancel that was written before the process started.
 // If the database cannot tell, it assumes so.

@@ -27,6 +27,9 @@
 // a gap, even a harmless one. A slot's position may go back when its server crashes, so that is no
 // evidence. It is evidence if the end of the WAL goes back.
 //
+// A new owner of the publication is no gap, although it changes the same catalog row. It can
+// therefore hide a reverted change from the same period, whose missed rows only the audit finds.
+//
 // # Creation order
 //
 // The publication is always created first. The decoder looks up the publication in the catalog as

@@ -13,6 +13,9 @@
 // writes. An option that changes what counts as lost, such as a takeover, is an input of the plan.
 // The other decisions apply afterward.
 //
+// A plan is not a list of writes, because services keep running while it is made. The rows to
+// resend are read once the services have stopped, and only a dry run counts them in advance.
+//
 // `ebb recover` first applies pending migrations and registers lost schemas, because a plan needs
 // both. It recovers Ebb's database, then each stream, and resumes the connectors last. Kafka
 // Connect does not record who has stopped a connector, so only a paused one stays halted.
@@ -42,8 +45,9 @@
 //
 // # When the reach is unknown
 //
-// A recovery reads the sources' topics to their end, and puts every new event in doubt, in these
-// cases:
+// The reach says how far the processes had stored each topic. A recovery normally stops there, so
+// the events of the outage are not in doubt. In these cases, it reads the sources' topics to their
+// end instead, and puts every new event in doubt:
 //
 //   - A process has not reported in time. It may have been killed or frozen, and may have stored
 //     anything.
@@ -71,14 +75,12 @@
 // server. `ebb apply` and `ebb recover` can store their own address too, until the monitor's next
 // check. See [cdc.Assessment.MayBeCopy], and package dbidentity for the addresses of Ebb's database.
 //
-// # What a recovery cannot detect
+// # Limits
 //
-//   - Lost commits that never reached Kafka, because nothing shows that they existed.
-//   - A disk snapshot that rolls back PostgreSQL and Kafka together, because the two still agree.
-//   - A promoted copy at production's address that lacks less than a minute of results. It looks like
-//     a failover, and takes over as soon as production stops.
-//   - A disk snapshot at production's address that lacks nothing. If production's server has restarted
-//     too, a recovery takes the snapshot's results for its own.
+// docs/limits.md lists the losses and the copies that a recovery cannot detect. The reach can also
+// be too short if an admitted copy shares the identity topic, or if a repair has deleted the
+// offsets of a killed process. A truncated partition is reported again by every recovery from a
+// loss, until it has grown back to the reach.
 //
 // # Invariants
 //

@@ -148,8 +148,8 @@ func (a *Aggregate) SendNow(env Env, id ID, dest string) error {
 // customer who canceled in time. But the meal is being cooked, and the service's clock may be
 // wrong, so the time never undoes anything by itself.
 //
-// The result is stored instead of the time, because the time of a second cancel would hide a timely
-// one.
+// A saga stores the result of the comparison, and not the cancel's time, because the time of a
+// second cancel would hide a timely one.
 func (a *Aggregate) CompareCancelTime(limit int64, writtenAt Instant) {
 	if writtenAt == 0 {
 		return

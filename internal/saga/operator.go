@@ -16,10 +16,8 @@ var (
 	// if its saga has failed or was canceled.
 	ErrUnwanted = errors.New("the call is no longer wanted, and may never have been sent; check its destination and record what happened")
 	// ErrBeingUndone is returned by Retry for a call that has outlived its create, until the
-	// earlier events have been undone. The call would only wait for that.
-	//
-	// By then, it would find its authorization released, so an operator who needs the money must
-	// collect it at the provider first.
+	// earlier events have been undone. The call would only wait for that, and then find its
+	// authorization released. An operator who needs the money must collect it at the provider first.
 	ErrBeingUndone = errors.New("the call cannot be sent while the earlier events of its order are being undone")
 	// ErrSuperseded is returned by Retry and Join if a later event has already been sent to the
 	// destination.
@@ -311,8 +309,8 @@ func (s *Saga) continueUndoWithoutEffect(env Env, u *Step, needsNewKey bool) {
 // lifecycle. If a step is parked with a rejection, the saga reports that rejection as its Cause
 // and Reason. Later sagas that build on a compensated one are compensated too, and undone first.
 //
-// Refusing because of those later sagas would leave no way to apply a cancel after a partial
-// refund, if the source forbids operators to cancel.
+// Compensate does not refuse because of those later sagas. If the source forbids operators to
+// cancel, there would then be no way to apply a cancel after a partial refund.
 //
 // Compensate may return ErrNoStep, ErrRepeat, ErrAlreadyCompensated, ErrDebt or ErrIrreversible.
 func (a *Aggregate) Compensate(env Env, id ID, reason string) error {

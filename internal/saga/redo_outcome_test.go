@@ -297,7 +297,7 @@ func TestResend_WithNewIDFromOperatorParksLaterEvents(t *testing.T) {
 	require.Equal(t, saga.ReasonWrittenDuringRedo, o.step(1, "B").Code)
 }
 
-// An earlier version of Ebb accepted the redo of a call without an undo, and did not set RedoneAt.
+// A redo that was stored before an upgrade may be of a call without an undo, and may lack RedoneAt.
 func TestRedo_FinishesIfItWasUnderWayAtAnUpgrade(t *testing.T) {
 	t.Parallel()
 	o := newLabeled(t, voidRules)

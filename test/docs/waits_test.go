@@ -67,7 +67,7 @@ func TestArchitecture_OnlySagaDecidesWaits(t *testing.T) {
 	assert.Subset(t, found, slices.Collect(maps.Keys(waitExemptions)), "remove the exemptions that are no longer needed")
 }
 
-// Each sample is shortened from a copy of the rules that Ebb once had.
+// Each sample restates a rule of ordering in a way that the search must find.
 func TestArchitecture_RestatedWaitsAreFound(t *testing.T) {
 	t.Parallel()
 	const samples = `package p

@@ -35,8 +35,12 @@
 // A flow need not list a request that is not sent, because its condition is false, it cannot be rendered, or its
 // delay finds no valid time. To check it anyway, the flow lists it with the result skipped or parked.
 //
-// If an event becomes a dead letter, the flow's status is "Needs action". If no destination receives any of its
-// events, the status is "Nothing is sent".
+// Nor need a flow list the polls that stay pending. It would otherwise depend on the polling schedule, and a change
+// of retry.base would break it.
+//
+// If an event becomes a dead letter, the flow's status is "Needs action". The console's status of an order ignores
+// dead letters, but "Completed" would hide a lost event. If no destination receives any of the flow's events, the
+// status is "Nothing is sent".
 //
 // # Time
 //
@@ -81,19 +85,13 @@
 // The text report omits a variation that an earlier flow has with the same requests and ending. JSON has them all.
 // A call that is still in effect is shown with its response's id, or else with the value that its undo reads.
 //
-// A flow need not list the polls that stay pending. It would otherwise depend on the polling
-// schedule, and a change of retry.base would break it.
-//
-// An open dead letter makes a flow end as Needs action, although the console does not show it on
-// the order's page. Completed would hide a lost event.
-//
 // # Go handlers
 //
 // By default, a stand-in returns the result and the output that the flow states. With [Handlers], the real handler is
 // called, and what the flow states is an expectation. Its idempotency keys are random, but results show them as those of
 // package dryrun.
 //
-// If the flow states no output, that of a stand-in is empty, except for the ID that callback.id reads. Its poll repeats
+// If the flow states no output, a stand-in returns one that has only the ID that callback.id reads. Its poll repeats
 // the pending output. A flow states the output of an undo in the same way as that of a call.
 //
 // # Invariants

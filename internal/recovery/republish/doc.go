@@ -30,8 +30,9 @@
 // row an hour late.
 //
 // All rows are compared if the table may have lost events, if it or its database was restored or
-// replaced, or if its server restarted during the gap. So they are for --since, and if no gap is
-// recorded. A service that updates old rows, such as to archive them, can widen the window too.
+// replaced, or if its server restarted during the gap. They are also all compared with --since, and
+// if no gap is recorded. A service that updates old rows, such as to archive them, can widen the
+// window too.
 //
 // # Backfills
 //

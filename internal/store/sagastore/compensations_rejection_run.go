@@ -22,7 +22,7 @@ import (
 // pending ends a run of immediate rejections. It does not end a run of requests that failed after they
 // were pending, because those were accepted too.
 //
-// The run is read from the sagas and calls, because every success would have to update a counter.
+// The run is read from the sagas and calls. A stored counter would need an update at every success.
 type rejectionRun struct {
 	// aggregates and customers include the rejection that is being recorded. An aggregate without a
 	// known customer counts as a customer of its own.

@@ -24,7 +24,8 @@ const watermarkTimeout = 5 * time.Second
 // Watermark holds a topic's end offsets at the time a version was registered. It orders records
 // relative to the registration without comparing the publisher's clock with the database's.
 //
-// With timestamps, the orders of a publisher whose clock is slow would skip a new destination.
+// If it compared timestamps, orders would skip a new destination whenever their publisher's clock
+// was slow.
 type Watermark struct {
 	// TopicID is zero if the topic did not exist yet.
 	TopicID uuid.UUID `json:"topicId"`

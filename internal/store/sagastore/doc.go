@@ -59,8 +59,9 @@
 //
 // # Cost
 //
-// A transition on a long history loads only the sagas that it needs, so its cost does not grow with
-// the aggregate. TestG08_QueueHeadsSuffice in package saga checks that those suffice.
+// Most transitions on a long history load only the sagas that they need, so their cost does not
+// grow with the aggregate. TestG08_QueueHeadsSuffice in package saga checks that those suffice.
+// The comment of saga.Aggregate.Sagas lists them, and the transitions that need every saga.
 //
 // Most of a transaction's cost is the fixed cost of its statements, which the aggregates of a batch
 // share. Aggregates are not cached between transactions, because another process may change them,

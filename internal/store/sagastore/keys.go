@@ -66,6 +66,10 @@ func (k *Keys) EncryptsData() bool { return !k.cfg.Keyring.IsZero() }
 //
 // No setting says which key is in use, so none can go stale. Once the services have stored an event
 // with another key, or with none, the check follows them.
+//
+// The check covers neither the services nor a response that an operator supplies, and a recovery
+// with --accept-loss skips it. It passes if no event has been stored since encryption was turned
+// on, or if the command has the services' key but lists another one first.
 func (k *Keys) CheckKey(ctx context.Context) error {
 	var id [16]byte
 	var body []byte

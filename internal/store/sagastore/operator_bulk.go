@@ -58,7 +58,7 @@ var ErrStaleSelection = errors.New("step has been attempted since it was selecte
 // ErrVersionUnchanged is RedoAll's result for a step whose destination has no newer version that
 // subscribes to the event. A Go handler needs no newer one, because the fix may be in its code.
 //
-// Ebb has no version of that code. A build ID would change with every unrelated release.
+// Ebb cannot tell whether that code has changed, because a build ID changes with every release.
 var ErrVersionUnchanged = errors.New("destination file has not changed, so the request would be the same; resend a call that is missing")
 
 // ResendAll is like RetryAll but resends succeeded steps that their destinations may have lost.

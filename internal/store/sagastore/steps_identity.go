@@ -28,6 +28,9 @@ import (
 // Files do not declare which values are IDs, so amounts, dates and statuses are left out by their
 // names and forms. A value that the destination itself has returned for two orders is evidently no
 // ID, and never causes a refusal.
+//
+// A reader that is added to the files later has no hashes for the earlier calls. A call that a
+// recovery restores from its step event has none for its redacted IDs.
 type Identity [][]string
 
 // Values returns the values of all sets, each once.

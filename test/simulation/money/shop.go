@@ -173,7 +173,7 @@ func (o *Order) ship(what, example string) []*Event {
 	}
 	mayShip := o.isConfirmed()
 	if what == story.Late {
-		// The checkout's guide expects a canceled order to ship. The example for parcels forbids that, and that for two phases
+		// The checkout's README expects a canceled order to ship. The example for parcels forbids that, and that for two phases
 		// ignores shipments. An edited order is left out, because its next attempt would have another total.
 		isExpected := example != story.PartialShipments && example != story.TryConfirmCancel
 		mayShip = isExpected && o.confirmed > 0 && o.shipped() == 0 && len(o.events(edited)) == 0

@@ -263,8 +263,8 @@ func (o *Order) createOf(e *Event) *Event {
 }
 
 // isLaterCreate reports whether create x follows create y. At equal versions, the saga ID decides
-// (docs/limits.md). An event that follows both belongs to the later one. A pivot
-// event therefore protects only that create.
+// (docs/limits.md). An event that follows both belongs to the later one, so a pivot event protects
+// only that create.
 func isLaterCreate(x, y *Event) bool {
 	if x.Version != y.Version {
 		return x.Version > y.Version
