@@ -130,7 +130,7 @@ func (s *liveShop) requireRequests(order string, want ...string) {
 // eitherCharge is the expression with which the example's refund finds the charge.
 const eitherCharge = "has(from.prepay) ? from.prepay.id : from.postpay.id"
 
-// This follows "Switch to another account or provider" in docs/guides/changes.md#edit-a-destination to its end. The names have
+// This follows "Switch to another account or provider" in docs/guides/changes.md to its end. The names have
 // hyphens, like those of the ready-made destinations.
 func TestProviderSwitch_RefundsALateReturn(t *testing.T) {
 	s := newLiveShop(t)

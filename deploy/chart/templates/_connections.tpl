@@ -1,7 +1,8 @@
 {{/*
 ebb.connections returns the most connections that each component opens to Ebb's database, as JSON such as
 [{"name": "consumers", "pods": 4, "each": 11}]. It takes the root context. The sizes are those of
-docs/reference/configuration.md#connections.
+docs/reference/configuration.md#connections. Of the monitor's 13 additional connections, 8 are for a recovery, and 3
+for retrying a connector.
 
 A rolling update can double a component's pods, whatever its maxSurge: Kubernetes does not count a pod that is
 stopping, but that pod keeps its connections until its calls have finished.

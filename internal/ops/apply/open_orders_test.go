@@ -261,7 +261,7 @@ func provider(t *testing.T, name, when string) string {
 	return exampleFile(t, prepayPath, "prepay", name, "when: true", "when: "+when, "PAYMENTS", strings.ToUpper(name))
 }
 
-// This follows "Switch to another account or provider" in docs/guides/changes.md#edit-a-destination.
+// This follows "Switch to another account or provider" in docs/guides/changes.md.
 func TestProviderSwitch_RefundsWhereTheOrderWasCharged(t *testing.T) {
 	t.Parallel()
 	const oldPath = "consumers/old.yaml"

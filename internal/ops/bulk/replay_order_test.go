@@ -208,7 +208,7 @@ func TestReplay_DoesNotChargeAnOrderThatAFallbackHasCharged(t *testing.T) {
 	r.requireRefusal("card", "the condition of invoice reads it, and has been tested without it")
 }
 
-// This follows "The old provider is down during a switch" in docs/guides/changes.md#edit-a-destination.
+// This follows "The old provider is down during a switch" in docs/guides/changes.md.
 func TestReplay_MovesWaitingOrdersToAnotherProvider(t *testing.T) {
 	t.Parallel()
 	r := newReplayer(t, flowtest.Files{
