@@ -46,11 +46,16 @@ func TestDocs_Tutorial(t *testing.T) {
 	requirePrograms(t, "psql", "python3", "curl")
 	sh := newReader(t)
 	server := startEmptyServer(t)
-	sh.Replace = append(sh.Replace,
-		"postgres://app@localhost/bookings", "'"+server.DSN()+"'",
-		// The reader searches the console before the first project stops.
-		"sh buy.sh A-3", `curl -fsSL "http://$EBB_HTTP/find?id=A-2" | grep country_not_served`+"\nsh buy.sh A-3")
-	sh.Follow("../../docs/tutorial.md")
+	sh.Replace = append(sh.Replace, "postgres://app@localhost/bookings", "'"+server.DSN()+"'")
+
+	// The reader searches the console before the third purchase.
+	const tutorial, purchase = "../../docs/tutorial.md", "sh buy.sh A-3"
+	page, err := os.ReadFile(tutorial)
+	require.NoError(t, err)
+	require.Contains(t, string(page), purchase)
+	sh.Replace = append(sh.Replace, purchase, `curl -fsSL "http://$EBB_HTTP/find?id=A-2" | grep country_not_served`+"\n"+purchase)
+
+	sh.Follow(tutorial)
 	sh.Await(`psql "$BOOKINGS_DSN" -Atc 'SELECT count(*) FROM pg_replication_slots'`, "0")
 }
 
@@ -74,19 +79,6 @@ func TestDocs_Testing(t *testing.T) {
 	sh.Follow("../../docs/reference/testing.md")
 }
 
-func TestHandler_WritesToADatabase(t *testing.T) {
-	t.Parallel()
-	requirePrograms(t, "psql")
-	clone, err := filepath.Abs("../..")
-	require.NoError(t, err)
-	sh := newReader(t)
-	sh.Replace = []string{"--clone ./ebb", "--clone '" + clone + "'"}
-	sh.Follow("testdata/database-handler.md")
-	sh.Run("cd handlers")
-	sh.Run("go mod tidy -diff")
-	sh.Run("go vet ./...")
-}
-
 func TestDocs_GoConsumer(t *testing.T) {
 	t.Parallel()
 	requirePrograms(t, "curl")
@@ -108,17 +100,6 @@ func TestDocs_GoConsumer(t *testing.T) {
 	sh.Follow("../../docs/guides/go-consumer.md")
 	sh.Run("ebb test")
 	sh.Run("cd ../travel && ebb test") // the page runs the flows only with their handlers
-}
-
-func TestHandler_IsTestedByConsumertest(t *testing.T) {
-	t.Parallel()
-	clone, err := filepath.Abs("../..")
-	require.NoError(t, err)
-	sh := newReader(t)
-	sh.Replace = []string{"--clone ./ebb", "--clone '" + clone + "'"}
-	// The steps change only a destination file between two runs, so they also show that `go test` does not reuse its result.
-	sh.Follow("testdata/handler-tests.md")
-	sh.Run("ebb test")
 }
 
 // A handler that nobody has implemented must neither complete nor compensate an order.

@@ -1,0 +1,5 @@
+destination: invoices
+on: example.created
+handler: go
+idempotent: true
+input: { total: "{{ event.total }}" }
