@@ -1,6 +1,7 @@
 package main
 
 import (
+	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -36,7 +37,21 @@ func TestDestinationConditions_ShowsAndChoosesOnce(t *testing.T) {
 	run(exitUsage, "--use", "new", "--yes")
 	run(exitUsage, "--use", "new", "--reason", "test")
 	run(exitOK, "--use", "new", "--dry-run")
-	require.Contains(t, run(exitOK, "2", "--use", "old", "--reason", "test", "--yes"), "chose the old conditions")
+	run(exitOK, "2", "--use", "old", "--dry-run")
+
+	var printed string
+	for _, line := range testkit.ShellLines(readDoc(t, "guides/changes")) {
+		flags, found := strings.CutPrefix(line, "ebb destination conditions billing")
+		if !found {
+			continue
+		}
+		args := splitArgs(flags)
+		if len(args) > 0 {
+			args = append(args, "--yes") // there is no terminal
+		}
+		printed += run(exitOK, args...)
+	}
+	require.Contains(t, printed, "chose the old conditions")
 	require.Contains(t, run(exitRejected, "--use", "new", "--reason", "test", "--yes"), "cannot be changed")
 	require.Contains(t, run(exitOK, "--json"), `"choice":{"conditions":"old"`)
 }

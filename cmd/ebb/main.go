@@ -11,6 +11,7 @@ import (
 	"os"
 	"runtime/debug"
 	"slices"
+	"strconv"
 	"strings"
 	"time"
 
@@ -247,7 +248,7 @@ func printHelp(options kong.HelpOptions, ctx *kong.Context) error {
 func describeValue(value *kong.Value) string {
 	described := *value
 	if value.Flag != nil && value.Flag.PlaceHolder != "" && value.Default != "" {
-		described.Help += " Defaults to " + value.Default + "."
+		described.Help += " Defaults to " + strconv.Quote(value.Default) + "."
 	}
 	return kong.DefaultHelpValueFormatter(&described)
 }

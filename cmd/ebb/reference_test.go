@@ -86,7 +86,7 @@ func TestHelp_ShowsEveryFlagWithItsDefaultAndVariables(t *testing.T) {
 			shown := helpOfFlag(out.String(), f.Name)
 			require.NotEmpty(t, shown, "%s --%s", n.FullPath(), f.Name)
 			if f.Default != "" {
-				require.Regexp(t, `(="?|Defaults to )`+regexp.QuoteMeta(f.Default), shown, n.FullPath())
+				require.Regexp(t, `(="?|Defaults to ")`+regexp.QuoteMeta(f.Default), shown, n.FullPath())
 			}
 			for _, variable := range f.Envs {
 				require.Contains(t, shown, "$"+variable, n.FullPath())
