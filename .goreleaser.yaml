@@ -21,7 +21,7 @@ builds:
 
 archives:
   - formats: [tar.gz]
-    # The pages among these link only to each other. The repository's README does not, so the archive has its own.
+    # The repository's README links to code that the archive lacks, so the archive has its own.
     files:
       - LICENSE
       - CHANGELOG.md

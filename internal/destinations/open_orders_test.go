@@ -15,16 +15,16 @@ type deployment struct {
 	want  string
 }
 
-// deployInTurn applies deployments to an empty registry, in which only the destination pay has a successful call. It
+// deployInTurn applies deployments to an empty store, in which only the destination pay has a successful call. It
 // returns the last plan.
 func deployInTurn(t *testing.T, deployments ...deployment) Plan {
 	t.Helper()
-	var r registry
+	var defs definitions
 	var plan Plan
 	creates := fileOn("stock", "order", "OrderCreated", "")
-	r.apply(PlanConfig{Files: files{creates}})
+	defs.apply(PlanConfig{Files: files{creates}})
 	for i, d := range deployments {
-		plan = r.apply(PlanConfig{Files: append(d.files, creates), Prune: d.prune, Succeeded: []string{"pay"}})
+		plan = defs.apply(PlanConfig{Files: append(d.files, creates), Prune: d.prune, Succeeded: []string{"pay"}})
 		require.Equal(t, d.want, changes(plan), "deployment %d: %v", i, refusals(plan))
 	}
 	return plan

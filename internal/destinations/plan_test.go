@@ -31,11 +31,11 @@ func edited(file yamlfile.File, from, to string) yamlfile.File {
 	return file
 }
 
-// registry is an in-memory store of registered versions, with the sources order and trip.
-type registry struct{ versions []*sagastore.Version }
+// definitions is an in-memory store of registered versions, with the sources order and trip.
+type definitions struct{ versions []*sagastore.Version }
 
-func (r *registry) apply(cfg PlanConfig) Plan {
-	cfg.Registered = r.versions
+func (defs *definitions) apply(cfg PlanConfig) Plan {
+	cfg.Registered = defs.versions
 	cfg.Sources = sources.Set{
 		{Spec: sourceWithRules("order", "OrderCreated"), Number: 1},
 		{Spec: sourceWithRules("trip"), Number: 1},
@@ -43,9 +43,9 @@ func (r *registry) apply(cfg PlanConfig) Plan {
 	plan := NewPlan(cfg)
 	for _, v := range next(plan) {
 		if v.Removed {
-			v.Destination = sagastore.Latest(r.versions)[v.Name].Destination
+			v.Destination = sagastore.Latest(defs.versions)[v.Name].Destination
 		}
-		r.versions = append(r.versions, v)
+		defs.versions = append(defs.versions, v)
 	}
 	return plan
 }
@@ -62,9 +62,9 @@ func next(plan Plan) []*sagastore.Version {
 }
 
 // active returns the names of the active destinations, separated by spaces.
-func (r *registry) active() string {
+func (defs *definitions) active() string {
 	var names []string
-	for _, spec := range ActiveSpecs(r.versions) {
+	for _, spec := range ActiveSpecs(defs.versions) {
 		names = append(names, spec.Name)
 	}
 	return strings.Join(names, " ")
@@ -96,12 +96,12 @@ func refusals(plan Plan) (err error) {
 
 func TestNewPlan_OldFilesRollBack(t *testing.T) {
 	t.Parallel()
-	var r registry
+	var defs definitions
 	old := PlanConfig{Files: files{destinationFile("billing", "/old")}}
-	require.Equal(t, "billing added 1", changes(r.apply(old)))
-	require.Empty(t, changes(r.apply(old)))
-	require.Equal(t, "billing changed 2", changes(r.apply(PlanConfig{Files: files{destinationFile("billing", "/new")}})))
-	require.Equal(t, "billing changed 3", changes(r.apply(old)))
+	require.Equal(t, "billing added 1", changes(defs.apply(old)))
+	require.Empty(t, changes(defs.apply(old)))
+	require.Equal(t, "billing changed 2", changes(defs.apply(PlanConfig{Files: files{destinationFile("billing", "/new")}})))
+	require.Equal(t, "billing changed 3", changes(defs.apply(old)))
 }
 
 // ofTrip returns a file for the source trip instead of order.
@@ -172,10 +172,10 @@ func TestNewPlan_FaultHoldsBackItsSource(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			var r registry
-			r.apply(PlanConfig{Files: files{billing, shipping, mail}})
+			var defs definitions
+			defs.apply(PlanConfig{Files: files{billing, shipping, mail}})
 			added := files{destinationFile("crm", "/deals"), ofTrip(destinationFile("hotel", "/rooms"))}
-			plan := r.apply(PlanConfig{Files: append(added, tc.files...), Prune: tc.prune})
+			plan := defs.apply(PlanConfig{Files: append(added, tc.files...), Prune: tc.prune})
 			require.Equal(t, tc.want, changes(plan))
 			if tc.reason == "" {
 				require.NoError(t, refusals(plan))
@@ -188,17 +188,17 @@ func TestNewPlan_FaultHoldsBackItsSource(t *testing.T) {
 
 func TestNewPlan_KeepsADestinationForEachCreateEvent(t *testing.T) {
 	t.Parallel()
-	var r registry
+	var defs definitions
 	billing := destinationFile("billing", "/charges")
-	r.apply(PlanConfig{Files: files{billing}})
+	defs.apply(PlanConfig{Files: files{billing}})
 
-	plan := r.apply(PlanConfig{Files: files{ofTrip(destinationFile("hotel", "/rooms"))}, Prune: true})
+	plan := defs.apply(PlanConfig{Files: files{ofTrip(destinationFile("hotel", "/rooms"))}, Prune: true})
 	require.Equal(t, "billing refused, hotel added 1", changes(plan))
 	require.ErrorIs(t, refusals(plan), sagastore.ErrEmptyPlan)
 
 	const later = "OrderUpdated\non_rejected: compensate"
 	mail := edited(destinationFile("mail", "/mail"), "OrderCreated", later)
-	plan = r.apply(PlanConfig{Files: files{edited(billing, "OrderCreated", later), mail}, Prune: true})
+	plan = defs.apply(PlanConfig{Files: files{edited(billing, "OrderCreated", later), mail}, Prune: true})
 	require.Equal(t, "billing refused, hotel removed 2, mail waits", changes(plan))
 	require.ErrorIs(t, refusals(plan), sagastore.ErrEmptyPlan)
 }
@@ -207,16 +207,16 @@ func TestNewPlan_KeepsADestinationForEachCreateEvent(t *testing.T) {
 func TestNewPlan_RegisteredFileHoldsNothingBack(t *testing.T) {
 	t.Parallel()
 	billing := edited(destinationFile("billing", "/charges"), "aggregate: order\n", "")
-	r := registry{versions: next(NewPlan(PlanConfig{Files: files{billing}, Sources: activeSources("order")}))}
-	plan := r.apply(PlanConfig{Files: files{billing, destinationFile("crm", "/deals", "after: billing")}})
+	defs := definitions{versions: next(NewPlan(PlanConfig{Files: files{billing}, Sources: activeSources("order")}))}
+	plan := defs.apply(PlanConfig{Files: files{billing, destinationFile("crm", "/deals", "after: billing")}})
 	require.Equal(t, "billing refused, crm added 1", changes(plan))
 }
 
 func TestNewPlan_ExemptFileMayBeAbsent(t *testing.T) {
 	t.Parallel()
-	var r registry
-	r.apply(PlanConfig{Files: files{destinationFile("billing", "/charges")}})
-	plan := r.apply(PlanConfig{
+	var defs definitions
+	defs.apply(PlanConfig{Files: files{destinationFile("billing", "/charges")}})
+	plan := defs.apply(PlanConfig{
 		Files:       files{destinationFile("crm", "/deals")},
 		NeedsNoFile: func(s *config.Spec) bool { return s.Name == "billing" },
 	})
@@ -225,9 +225,9 @@ func TestNewPlan_ExemptFileMayBeAbsent(t *testing.T) {
 
 func TestNewPlan_LeavesSkippedDestinationsAlone(t *testing.T) {
 	t.Parallel()
-	var r registry
-	r.apply(PlanConfig{Files: files{destinationFile("billing", "/charges")}})
-	plan := r.apply(PlanConfig{
+	var defs definitions
+	defs.apply(PlanConfig{Files: files{destinationFile("billing", "/charges")}})
+	plan := defs.apply(PlanConfig{
 		Files: files{destinationFile("billing", "/new"), destinationFile("crm", "/deals")},
 		Skip:  func(s *config.Spec) bool { return s.Name == "billing" },
 	})
@@ -260,7 +260,7 @@ func TestNewPlan_RenameKeepsOneDestinationActive(t *testing.T) {
 	handler := yamlfile.File{Path: "p.yaml", Data: []byte("destination: payments\naggregate: order\non: OrderCreated\nhandler: go")}
 	const keep, prune = false, true
 	const accepted, refused = false, true
-	// Each step applies files to a registry that starts with pay.
+	// Each step applies files to a store that starts with pay.
 	type step struct {
 		prune   bool
 		files   files
@@ -335,10 +335,10 @@ func TestNewPlan_RenameKeepsOneDestinationActive(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			var r registry
+			var defs definitions
 			for i, s := range slices.Insert(steps, 0, step{keep, files{pay}, "pay", accepted}) {
-				plan := r.apply(PlanConfig{Files: s.files, Prune: s.prune})
-				require.Equal(t, s.active, r.active(), "step %d", i)
+				plan := defs.apply(PlanConfig{Files: s.files, Prune: s.prune})
+				require.Equal(t, s.active, defs.active(), "step %d", i)
 				isHeldBack := strings.Contains(changes(plan), "waits")
 				require.Equal(t, s.refused, isHeldBack || refusals(plan) != nil, "step %d: %v", i, refusals(plan))
 			}

@@ -17,15 +17,15 @@ import (
 	"github.com/ebbline/ebb/test/testkit"
 )
 
-// runnerFixture runs the destinations of an in-memory registry.
+// runnerFixture runs the destinations of an in-memory store.
 type runnerFixture struct {
 	t      *testing.T
 	runner *Runner
 
-	mu       sync.Mutex
-	registry registry
-	running  map[string]string // version and removed flag, by destination
-	err      error             // returned by run
+	mu          sync.Mutex
+	definitions definitions
+	running     map[string]string // version and removed flag, by destination
+	err         error             // returned by run
 }
 
 func startRunner(t *testing.T, only string) *runnerFixture {
@@ -41,13 +41,13 @@ func startRunner(t *testing.T, only string) *runnerFixture {
 func (f *runnerFixture) Versions(context.Context) ([]*sagastore.Version, error) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	return slices.Clone(f.registry.versions), nil
+	return slices.Clone(f.definitions.versions), nil
 }
 
 func (f *runnerFixture) register(set ...yamlfile.File) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	require.NoError(f.t, refusals(f.registry.apply(PlanConfig{Files: set, Prune: true})))
+	require.NoError(f.t, refusals(f.definitions.apply(PlanConfig{Files: set, Prune: true})))
 }
 
 func (f *runnerFixture) failWith(err error) {

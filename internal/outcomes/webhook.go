@@ -111,7 +111,7 @@ func (w *webhook) run(ctx context.Context) {
 	defer retrying.Wait()
 	retrying.Go(func() { w.retryDelayed(ctx, log) })
 	// Runner.Err already reports failures, so keep the group from reporting them again.
-	unreported := loop.WithTracker(ctx, &loop.Tracker{})
+	unreported := loop.WithHealth(ctx, &loop.Health{})
 	var failing loop.Failure
 	for {
 		group, err := groupconsumer.New(groupconsumer.Config{

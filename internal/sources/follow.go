@@ -118,7 +118,7 @@ type setCache struct {
 	revision string
 }
 
-// refresh loads the set if the registry has changed. The revision includes the latest registration
+// refresh loads the set if a source has changed. The revision includes the latest registration
 // time, because a restored database reuses version numbers.
 func (c *setCache) refresh(ctx context.Context, db pgsession.Database) error {
 	var revision string

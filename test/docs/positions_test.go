@@ -42,7 +42,7 @@ func TestArchitecture_OnlyTopicsAssessesPositions(t *testing.T) {
 			"internal/store/sagastore/deadletters_held_decision.go", // checks whether a consumer will still read one record
 			"internal/store/sagastore/inbox_offset_order.go",        // orders two records
 			"internal/store/sagastore/core_rows.go",                 // advances a stored offset
-			"internal/store/sagastore/definitions_watermark.go",        // orders a record and the registration of a file
+			"internal/store/sagastore/definitions_watermark.go",     // orders a record and the registration of a file
 		},
 	}
 	scanned := 0

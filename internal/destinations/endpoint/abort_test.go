@@ -35,12 +35,12 @@ poll: { url: "/cards/{{ response.ref }}", result: *states }
 	} {
 		b := setup(t)
 		b.respondWith(http.StatusOK, `{"ok":true,"ref":"7"}`)
-		h := b.endpoint(versions{text: pinned, latest: polled + c.abort})
-		claim := attempt(saga.Do, b.prepare(h))
+		e := b.endpoint(versions{text: pinned, latest: polled + c.abort})
+		claim := attempt(saga.Do, b.prepare(e))
 		claim.LookingUp = true
 		claim.Aborting = true
 		claim.Stored.Kind = saga.Polled
-		got := h.Attempt(t.Context(), claim)
+		got := e.Attempt(t.Context(), claim)
 		require.Equal(t, c.outcome, got.Result.Outcome, c.abort)
 		if c.sent == "" {
 			require.Empty(t, b.seen)
@@ -59,12 +59,12 @@ abort: { method: POST, url: /stop }`
 	for status, fails := range map[int]bool{http.StatusOK: false, http.StatusForbidden: true} {
 		b := setup(t)
 		b.respondWith(status, "{}")
-		h := b.endpoint(versions{text: file, latest: file})
-		claim := attempt(saga.Do, b.prepare(h))
+		e := b.endpoint(versions{text: file, latest: file})
+		claim := attempt(saga.Do, b.prepare(e))
 		claim.LookingUp = true
 		claim.Aborting = true
 		claim.Stored.Kind = saga.Polled
-		got := h.Attempt(t.Context(), claim)
+		got := e.Attempt(t.Context(), claim)
 		require.Equal(t, saga.OutcomeAbort, got.Result.Outcome)
 		require.Equal(t, fails, got.Result.Code == saga.ReasonAbortFailed, status)
 	}

@@ -52,9 +52,9 @@ func benchmarkStep(b *testing.B, text []byte, address string) {
 		}
 		return address, true
 	}}
-	h, err := endpoint.New(endpoint.Config{Live: live, Store: versions{text: string(text)}, Lookup: lookup})
+	e, err := endpoint.New(endpoint.Config{Live: live, Store: versions{text: string(text)}, Lookup: lookup})
 	require.NoError(b, err)
-	defer h.Close()
+	defer e.Close()
 	c := sagastore.Claimed{
 		Saga: id, Dest: live.Name, SpecVersion: 1, EventType: "OrderCreated", Aggregate: sagastore.Key{Type: "order", ID: "7"},
 		EventBody: []byte(`{"orderId":7,"customerId":"customer-7","totalAmount":49.90,"currency":"USD","shippingType":"domestic",` +
@@ -66,7 +66,7 @@ func benchmarkStep(b *testing.B, text []byte, address string) {
 	}
 	b.ReportAllocs()
 	for b.Loop() {
-		p := h.Prepare(b.Context(), c, responses)
+		p := e.Prepare(b.Context(), c, responses)
 		m := c
 		m.Dir = saga.Do
 		m.Attempt = 1
@@ -75,7 +75,7 @@ func benchmarkStep(b *testing.B, text []byte, address string) {
 		m.Key = c.Saga.String()
 		m.Rendered = p.Rendered
 		m.Deadline = time.Now().Add(time.Minute)
-		end := h.Attempt(b.Context(), m)
+		end := e.Attempt(b.Context(), m)
 		if end.Result.Outcome != saga.OutcomeSucceeded || end.Result.UndoMode == saga.UndoBroken {
 			b.Fatal(p.Reason, end.Result.Reason, end.Exchange.Err)
 		}

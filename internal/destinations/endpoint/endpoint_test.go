@@ -121,10 +121,10 @@ func (b *fixture) endpoint(v versions) *endpoint.Endpoint {
 	b.t.Helper()
 	live, err := config.Parse("vault.yaml", []byte(cmp.Or(v.latest, vault)))
 	require.NoError(b.t, err)
-	h, err := endpoint.New(endpoint.Config{Live: live, Store: v, Lookup: b.lookup()})
+	e, err := endpoint.New(endpoint.Config{Live: live, Store: v, Lookup: b.lookup()})
 	require.NoError(b.t, err)
-	b.t.Cleanup(h.Close)
-	return h
+	b.t.Cleanup(e.Close)
+	return e
 }
 
 func (b *fixture) lookup() config.Lookup {
@@ -144,19 +144,19 @@ func (b *fixture) respondWith(status int, body string) {
 
 var id = saga.ID{1, 2, 3}
 
-func (b *fixture) prepare(h *endpoint.Endpoint) []byte {
+func (b *fixture) prepare(e *endpoint.Endpoint) []byte {
 	b.t.Helper()
-	return b.prepared(h).Content
+	return b.prepared(e).Content
 }
 
-func (b *fixture) prepared(h *endpoint.Endpoint) sagastore.Prepared {
+func (b *fixture) prepared(e *endpoint.Endpoint) sagastore.Prepared {
 	b.t.Helper()
-	return b.prepareFor(h, "7")
+	return b.prepareFor(e, "7")
 }
 
-func (b *fixture) prepareFor(h *endpoint.Endpoint, aggregate string) sagastore.Prepared {
+func (b *fixture) prepareFor(e *endpoint.Endpoint, aggregate string) sagastore.Prepared {
 	b.t.Helper()
-	p := h.Prepare(b.t.Context(), sagastore.Claimed{
+	p := e.Prepare(b.t.Context(), sagastore.Claimed{
 		Saga: id, Dest: "vault", SpecVersion: 1, EventType: "OrderCreated", Aggregate: sagastore.Key{Type: "order", ID: aggregate},
 		EventBody: []byte(`{"orderId":7,"card":"` + card + `","amount":12345678.90}`), EventTime: eventTime, Key: "e:vault:do",
 	}, nil)
@@ -180,14 +180,14 @@ func attempt(dir saga.Direction, content []byte) sagastore.Claimed {
 func TestRedact_StoresEncryptedAndSendsOriginal(t *testing.T) {
 	t.Parallel()
 	b := setup(t)
-	h := b.endpoint(versions{text: vault})
-	content := b.prepare(h)
+	e := b.endpoint(versions{text: vault})
+	content := b.prepare(e)
 	require.NotContains(t, string(content), card)
 	require.Contains(t, string(content), `{"card":"***","amount":12345678.90}`)
 	require.Contains(t, string(content), `"encrypted":`)
 
 	b.respondWith(200, `{"ok":true,"receipt":"r","ref":"ref/1","card":"`+card+`","note":"charged `+card+`"}`)
-	end := h.Attempt(t.Context(), attempt(saga.Do, content))
+	end := e.Attempt(t.Context(), attempt(saga.Do, content))
 	require.Equal(t, saga.OutcomeSucceeded, end.Result.Outcome, end.Result.Reason)
 	require.Equal(t, `POST /cards/7 `+card+` {"card":"`+card+`","amount":12345678.90}`, b.seen[0])
 	require.Equal(t, saga.UndoPinned, end.Result.UndoMode)
@@ -212,15 +212,15 @@ func TestRedact_StoresEncryptedAndSendsOriginal(t *testing.T) {
 func TestG04_RetrySendsIdenticalRequest(t *testing.T) {
 	t.Parallel()
 	b := setup(t)
-	h := b.endpoint(versions{text: vault})
+	e := b.endpoint(versions{text: vault})
 	var sent []http.Header
 	b.response = func(_ http.ResponseWriter, r *http.Request) { sent = append(sent, r.Header) }
 	for _, aggregate := range []string{"7", "é <&>", "\xff is not UTF-8"} {
-		p := b.prepareFor(h, aggregate)
+		p := b.prepareFor(e, aggregate)
 		first := attempt(saga.Do, p.Content)
 		first.Rendered = p.Rendered
-		h.Attempt(t.Context(), first)
-		h.Attempt(t.Context(), attempt(saga.Do, p.Content))
+		e.Attempt(t.Context(), first)
+		e.Attempt(t.Context(), attempt(saga.Do, p.Content))
 		n := len(sent)
 		require.Contains(t, sent[n-1], "X-Aggregate-Id")
 		require.Equal(t, sent[n-1], sent[n-2], aggregate)
@@ -239,12 +239,12 @@ func TestRedact_EncryptsUndoByKey(t *testing.T) {
 	require.True(t, ok)
 	text := head + `undo: { method: POST, url: /cards/void, body: { pan: "{{ request.card }}" }, by_key: true, ` +
 		"result: [ { succeeded: status == 200 } ] }\nredact:" + tail
-	h := b.endpoint(versions{text: text, latest: text})
-	p := b.prepared(h)
+	e := b.endpoint(versions{text: text, latest: text})
+	p := b.prepared(e)
 	require.NotEmpty(t, p.Undo)
 	require.NotContains(t, string(p.Undo), card)
 	b.respondWith(200, `{}`)
-	undo := h.Attempt(t.Context(), attempt(saga.Undo, p.Undo))
+	undo := e.Attempt(t.Context(), attempt(saga.Undo, p.Undo))
 	require.Equal(t, saga.OutcomeSucceeded, undo.Result.Outcome, undo.Result.Reason)
 	require.Equal(t, `POST /cards/void  {"pan":"`+card+`"}`, b.seen[0])
 }
@@ -280,8 +280,8 @@ func TestKeyring_MissingAndRotatedKeys(t *testing.T) {
 func TestAttempt_ClassifiesByPinnedSpec(t *testing.T) {
 	t.Parallel()
 	b := setup(t)
-	h := b.endpoint(versions{text: vault})
-	content := b.prepare(h)
+	e := b.endpoint(versions{text: vault})
+	content := b.prepare(e)
 	for _, c := range []struct {
 		status  int
 		body    string
@@ -302,7 +302,7 @@ func TestAttempt_ClassifiesByPinnedSpec(t *testing.T) {
 		{410, `{}`, saga.OutcomeMisconfigured, 0, ""},
 	} {
 		b.respondWith(c.status, c.body)
-		end := h.Attempt(t.Context(), attempt(saga.Do, content))
+		end := e.Attempt(t.Context(), attempt(saga.Do, content))
 		require.Equal(t, c.outcome, end.Result.Outcome, c.body)
 		require.Equal(t, c.undo, end.Result.UndoMode, c.body)
 		require.Equal(t, c.note, end.Exchange.Err, c.body)
@@ -315,9 +315,9 @@ func TestAttempt_UsesLatestRulesForSameRequest(t *testing.T) {
 	b := setup(t)
 	corrected := strings.Replace(vault, "result:\n", "result:\n  - rejected: has(response.code)\n", 1)
 	classify := func(latest, body string) saga.Result {
-		h := b.endpoint(versions{text: vault, latest: latest})
+		e := b.endpoint(versions{text: vault, latest: latest})
 		b.respondWith(200, body)
-		return h.Attempt(t.Context(), attempt(saga.Do, b.prepare(h))).Result
+		return e.Attempt(t.Context(), attempt(saga.Do, b.prepare(e))).Result
 	}
 	require.Equal(t, saga.OutcomeRejected, classify(corrected, okAndCode).Outcome)
 	require.Equal(t, saga.OutcomeRejected, classify(corrected, onlyCode).Outcome)
@@ -352,8 +352,8 @@ func TestAttempt_UsesLatestUndoOnlyUnderSameRules(t *testing.T) {
 	for latest, want := range map[string]saga.UndoMode{
 		vault: saga.UndoBroken, fixed: saga.UndoPinned, strings.Replace(fixed, "status == 410", "response.voided", 1): saga.UndoBroken,
 	} {
-		h := b.endpoint(versions{text: vault, latest: latest})
-		require.Equal(t, want, h.Attempt(t.Context(), attempt(saga.Do, b.prepare(h))).Result.UndoMode)
+		e := b.endpoint(versions{text: vault, latest: latest})
+		require.Equal(t, want, e.Attempt(t.Context(), attempt(saga.Do, b.prepare(e))).Result.UndoMode)
 	}
 }
 
@@ -373,10 +373,10 @@ func TestAttempt_SendsNothingWithoutSpec(t *testing.T) {
 func TestStoredRequests_SummarizeOwnHeaders(t *testing.T) {
 	t.Parallel()
 	b := setup(t)
-	h := b.endpoint(versions{text: vault})
-	content := b.prepare(h)
+	e := b.endpoint(versions{text: vault})
+	content := b.prepare(e)
 	b.respondWith(200, `{"ok":true,"receipt":"r","ref":"ref/1"}`)
-	end := h.Attempt(t.Context(), attempt(saga.Do, content))
+	end := e.Attempt(t.Context(), attempt(saga.Do, content))
 	require.NotEmpty(t, end.Undo)
 	for _, name := range []string{render.HeaderEventID, render.HeaderUndoEventType} {
 		require.NotContains(t, string(content), name)

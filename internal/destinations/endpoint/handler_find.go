@@ -104,7 +104,9 @@ func (e *Endpoint) checkAbsence(ctx context.Context, t target, known *sagastore.
 // verifyFound returns found if Find tells calls apart, and an inconclusive result if it may have reported another
 // step's record. A Find that searches by key shows this by missing an unused key. One that searches by the input,
 // such as an order number, shows it by returning the right record for another call.
-func (e *Endpoint) verifyFound(ctx context.Context, t target, call gocall.Call, found gocall.Result, known *sagastore.OpenStep) gocall.Result {
+func (e *Endpoint) verifyFound(
+	ctx context.Context, t target, call gocall.Call, found gocall.Result, known *sagastore.OpenStep,
+) gocall.Result {
 	control := e.cfg.Handler.Find(ctx, saga.Do, withUnusedKey(t, call))
 	if control.Outcome == saga.OutcomeNotFound {
 		return found

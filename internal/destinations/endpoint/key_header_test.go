@@ -24,14 +24,14 @@ abort: { method: POST, url: /stop, headers: { X-Ref: "{{ key }}" }, query: { ref
 			got = r
 			w.WriteHeader(http.StatusInternalServerError)
 		}
-		h := b.endpoint(versions{text: file, latest: file})
-		claim := attempt(saga.Do, b.prepare(h))
+		e := b.endpoint(versions{text: file, latest: file})
+		claim := attempt(saga.Do, b.prepare(e))
 		claim.LookingUp = true
 		claim.Aborting = path == "/stop"
 		if path != "/find" {
 			claim.Stored.Kind = saga.Polled
 		}
-		h.Attempt(t.Context(), claim)
+		e.Attempt(t.Context(), claim)
 
 		require.Equal(t, path, got.URL.Path)
 		own := got.Header.Get("Idempotency-Key")

@@ -29,8 +29,8 @@ func TestAttempt_NamesTheLimitThatAResponseExceeds(t *testing.T) {
 			t.Parallel()
 			b := setup(t)
 			b.respondWith(test.status, test.body)
-			h := b.endpoint(versions{text: test.file, latest: test.file})
-			got := h.Attempt(t.Context(), attempt(saga.Do, b.prepare(h))).Result
+			e := b.endpoint(versions{text: test.file, latest: test.file})
+			got := e.Attempt(t.Context(), attempt(saga.Do, b.prepare(e))).Result
 			require.Equal(t, test.want, got.Cause, got.Reason)
 			require.True(t, got.InDoubt)
 		})

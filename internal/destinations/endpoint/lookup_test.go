@@ -23,12 +23,12 @@ const byOK = `, result: [ { succeeded: response.ok }, { rejected: response.ok ==
 func (b *fixture) lookUp(keys string) saga.Result {
 	b.t.Helper()
 	text := vault + `lookup: { url: "/cards/{{ key }}"` + keys + " }\n"
-	h := b.endpoint(versions{text: text, latest: text})
-	c := attempt(saga.Do, b.prepare(h))
+	e := b.endpoint(versions{text: text, latest: text})
+	c := attempt(saga.Do, b.prepare(e))
 	c.LookingUp = true
 	c.InDoubt = true
 	c.SinceSent = time.Hour
-	return h.Attempt(b.t.Context(), c).Result
+	return e.Attempt(b.t.Context(), c).Result
 }
 
 func TestLookup_ClassifiesResponses(t *testing.T) {
@@ -96,14 +96,14 @@ func TestLookup_ParksOnlyIfRequestWasAcknowledged(t *testing.T) {
 	live, err := config.Parse("vault.yaml", []byte(text))
 	require.NoError(t, err)
 	lookUp := func(status int, readErr error) sagastore.AttemptResult {
-		h, err := endpoint.New(endpoint.Config{Live: live, Store: storedResponse{versions{text: text}, status, readErr}, Lookup: b.lookup()})
+		e, err := endpoint.New(endpoint.Config{Live: live, Store: storedResponse{versions{text: text}, status, readErr}, Lookup: b.lookup()})
 		require.NoError(t, err)
-		defer h.Close()
-		c := attempt(saga.Do, b.prepare(h))
+		defer e.Close()
+		c := attempt(saga.Do, b.prepare(e))
 		c.LookingUp = true
 		c.InDoubt = true
 		c.Stored.Kind = saga.Provisional
-		return h.Attempt(t.Context(), c)
+		return e.Attempt(t.Context(), c)
 	}
 	require.Equal(t, saga.OutcomeParked, lookUp(202, nil).Result.Outcome)
 	require.Equal(t, saga.OutcomeNotFound, lookUp(400, nil).Result.Outcome)
@@ -141,13 +141,13 @@ func TestLookup_MasksShortValuesInRecordAndEnvelope(t *testing.T) {
 	for _, path := range []string{"$.cvc", "$.data.cvc"} {
 		for _, ok := range []string{"true", "false"} {
 			text := strings.Replace(vault, "[ $.card ]", "[ $.card, "+path+" ]", 1) + "lookup: { url: /cards, record: response.data" + byOK + " }\n"
-			h := b.endpoint(versions{text: text, latest: text})
-			c := attempt(saga.Do, b.prepare(h))
+			e := b.endpoint(versions{text: text, latest: text})
+			c := attempt(saga.Do, b.prepare(e))
 			c.LookingUp = true
 			c.InDoubt = true
 			c.SinceSent = time.Hour
 			b.respondWith(200, `{"data":{"ok":`+ok+`,"ref":"7","cvc":"123"}}`)
-			require.Contains(t, string(h.Attempt(t.Context(), c).Exchange.Body), `"ref":"7","cvc":"***"`, path)
+			require.Contains(t, string(e.Attempt(t.Context(), c).Exchange.Body), `"ref":"7","cvc":"***"`, path)
 		}
 	}
 }

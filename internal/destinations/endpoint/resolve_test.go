@@ -35,35 +35,35 @@ func TestResolve_RendersUndoOfLostRequest(t *testing.T) {
 	t.Parallel()
 	b := setup(t)
 	b.respondWith(http.StatusOK, "{}")
-	h := b.endpoint(versions{text: routedVault, latest: routedVault})
+	e := b.endpoint(versions{text: routedVault, latest: routedVault})
 	step := sagastore.OpenStep{Claimed: attempt(saga.Do, nil)}
 	step.InDoubt = true
 	step.EventBody = []byte(`{"method":"transfer","amount":120.50}`)
 
-	resolution := h.Resolve(t.Context(), step, &sagastore.Response{Status: http.StatusOK, Body: []byte(`{"id":"t1"}`)})
+	resolution := e.Resolve(t.Context(), step, &sagastore.Response{Status: http.StatusOK, Body: []byte(`{"id":"t1"}`)})
 
 	require.Equal(t, saga.UndoPinned, resolution.UndoMode)
 	require.Equal(t, 1, resolution.Route)
 	undo := attempt(saga.Undo, resolution.Undo)
 	undo.Route = resolution.Route
-	require.Equal(t, saga.OutcomeSucceeded, h.Attempt(t.Context(), undo).Result.Outcome)
+	require.Equal(t, saga.OutcomeSucceeded, e.Attempt(t.Context(), undo).Result.Outcome)
 	require.Equal(t, []string{`POST /transfers/t1/reverse  {"amount":120.50}`}, b.seen)
 }
 
 func TestResolve_DoesNotGuessTheRoute(t *testing.T) {
 	t.Parallel()
 	const text = routedVault + "redact: { body: [ $.card ] }\n"
-	h := setup(t).endpoint(versions{text: text, latest: text})
+	e := setup(t).endpoint(versions{text: text, latest: text})
 	step := sagastore.OpenStep{Claimed: attempt(saga.Do, nil)}
 	step.EventBody = []byte(`{"method":"other","amount":120.50}`)
 	response := &sagastore.Response{Status: http.StatusOK, Body: []byte(`{"id":"t1","card":"` + card + `"}`)}
 
-	resolution := h.Resolve(t.Context(), step, response)
+	resolution := e.Resolve(t.Context(), step, response)
 
 	require.Equal(t, saga.UndoBroken, resolution.UndoMode)
 	require.Contains(t, string(resolution.Response.Body), "t1")
 	require.NotContains(t, string(resolution.Response.Body), card)
 
 	step.Dir = saga.Undo
-	require.NotContains(t, string(h.Resolve(t.Context(), step, response).Response.Body), card)
+	require.NotContains(t, string(e.Resolve(t.Context(), step, response).Response.Body), card)
 }

@@ -27,7 +27,7 @@ func FuzzStored(f *testing.F) {
 	}
 	keyring, err := keyring.Parse("MDEyMzQ1Njc4OWFiY2RlZjAxMjM0NTY3ODlhYmNkZWY=")
 	require.NoError(f, err)
-	h := &Endpoint{keyring: keyring}
+	e := &Endpoint{keyring: keyring}
 	f.Fuzz(func(t *testing.T, method, base, url, name, value string, body []byte, route int, fields bool) {
 		if body != nil && !json.Valid(body) {
 			return // the renderer only produces JSON
@@ -41,12 +41,12 @@ func FuzzStored(f *testing.F) {
 			httpcall.NewRedactor(), httpcall.NewRedactor(config.Redact{Headers: []string{"X-Secret"}}),
 		} {
 			c := sagastore.Claimed{Dest: "a", Dir: saga.Do, Rendered: renderedRequest(r)}
-			c.Content, err = h.encodeRequest(r, redactor, c, c.Dir)
+			c.Content, err = e.encodeRequest(r, redactor, c, c.Dir)
 			require.NoError(t, err)
-			first, err := h.request(c)
+			first, err := e.request(c)
 			require.NoError(t, err)
 			c.Rendered = nil
-			later, err := h.request(c)
+			later, err := e.request(c)
 			require.NoError(t, err)
 			require.Equal(t, later, first)
 		}

@@ -41,8 +41,8 @@ func TestAttempt_NamesWhatTheUndoCannotRead(t *testing.T) {
 	} {
 		b := setup(t)
 		b.respondWith(http.StatusCreated, "created")
-		h := b.endpoint(versions{text: vaultWithUndo(keys), latest: vaultWithUndo(keys)})
-		got := h.Attempt(t.Context(), attempt(saga.Do, b.prepare(h))).Result
+		e := b.endpoint(versions{text: vaultWithUndo(keys), latest: vaultWithUndo(keys)})
+		got := e.Attempt(t.Context(), attempt(saga.Do, b.prepare(e))).Result
 		requireMissing(t, want, got)
 		require.True(t, got.InDoubt)
 		require.True(t, got.Unmatched, "a retry needs the response")
@@ -57,8 +57,8 @@ func TestAttempt_ResendsOnlyForDamagedResponse(t *testing.T) {
 	} {
 		b := setup(t)
 		b.respondWith(http.StatusCreated, body)
-		h := b.endpoint(versions{text: file, latest: file})
-		require.Equal(t, want, h.Attempt(t.Context(), attempt(saga.Do, b.prepare(h))).Result.Outcome, body)
+		e := b.endpoint(versions{text: file, latest: file})
+		require.Equal(t, want, e.Attempt(t.Context(), attempt(saga.Do, b.prepare(e))).Result.Outcome, body)
 	}
 }
 
@@ -69,8 +69,8 @@ func TestAttempt_UsesCorrectedUndoForUnreadableResponse(t *testing.T) {
 	pinned := vaultWithUndo(`url: "/cards/{{ response.?id.orValue('all') }}"`)
 	call := func(latest string) sagastore.AttemptResult {
 		b.respondWith(http.StatusCreated, `{"ref":"7","note":"cut o`)
-		h := b.endpoint(versions{text: pinned, latest: latest})
-		return h.Attempt(t.Context(), attempt(saga.Do, b.prepare(h)))
+		e := b.endpoint(versions{text: pinned, latest: latest})
+		return e.Attempt(t.Context(), attempt(saga.Do, b.prepare(e)))
 	}
 	requireMissing(t, "response.typo in undo.url", call(vaultWithUndo(`url: "/cards/{{ response.typo }}"`)).Result)
 
@@ -83,8 +83,8 @@ func TestAttempt_UsesCorrectedUndoForUnreadableResponse(t *testing.T) {
 
 	undo := call(corrected).Undo
 	b.respondWith(http.StatusOK, "{}")
-	h := b.endpoint(versions{text: pinned, latest: corrected})
-	require.Equal(t, saga.OutcomeSucceeded, h.Attempt(t.Context(), attempt(saga.Undo, undo)).Result.Outcome)
+	e := b.endpoint(versions{text: pinned, latest: corrected})
+	require.Equal(t, saga.OutcomeSucceeded, e.Attempt(t.Context(), attempt(saga.Undo, undo)).Result.Outcome)
 	require.Equal(t, "POST /cards/7  ", b.seen[len(b.seen)-1])
 }
 
@@ -95,10 +95,10 @@ func TestAttempt_NamesWhatAPendingResponseLacks(t *testing.T) {
 	b := setup(t)
 	b.respondWith(http.StatusAccepted, `{"ref":"7"}`)
 	call := func(sections string, change func(*sagastore.Claimed)) saga.Result {
-		h := b.endpoint(versions{text: pending + sections, latest: pending + sections})
-		claim := attempt(saga.Do, b.prepare(h))
+		e := b.endpoint(versions{text: pending + sections, latest: pending + sections})
+		claim := attempt(saga.Do, b.prepare(e))
 		change(&claim)
-		return h.Attempt(t.Context(), claim).Result
+		return e.Attempt(t.Context(), claim).Result
 	}
 	poll := func(c *sagastore.Claimed) {
 		c.LookingUp = true
@@ -124,10 +124,10 @@ func TestAttempt_NamesWhatALookupCannotRead(t *testing.T) {
 	b := setup(t)
 	file := vaultWithUndo(`url: /void, lookup: { url: "/voids/{{ response.id }}", result: [ { succeeded: response.ok } ] }`)
 	b.respondWith(http.StatusCreated, `{"ref":"7"}`)
-	h := b.endpoint(versions{text: file, latest: file})
-	undo := attempt(saga.Undo, h.Attempt(t.Context(), attempt(saga.Do, b.prepare(h))).Undo)
+	e := b.endpoint(versions{text: file, latest: file})
+	undo := attempt(saga.Undo, e.Attempt(t.Context(), attempt(saga.Do, b.prepare(e))).Undo)
 	undo.LookingUp = true
-	got := h.Attempt(t.Context(), undo).Result
+	got := e.Attempt(t.Context(), undo).Result
 	require.Equal(t, saga.OutcomeParked, got.Outcome)
 	requireMissing(t, "response.id in undo.lookup.url", got)
 }
@@ -144,8 +144,8 @@ undo: none
 	b := setup(t)
 	b.respondWith(http.StatusCreated, "created")
 	file := strings.Replace(createdVault, "vault", "billing", 1) + "undo: none\n"
-	h := b.endpoint(versions{text: file, latest: file, reader: reader})
-	got := h.Attempt(t.Context(), attempt(saga.Do, b.prepare(h))).Result
+	e := b.endpoint(versions{text: file, latest: file, reader: reader})
+	got := e.Attempt(t.Context(), attempt(saga.Do, b.prepare(e))).Result
 	requireMissing(t, "from.billing.id, which reader reads in request.query.card", got)
 }
 
@@ -160,9 +160,9 @@ func TestClassifyPayload_KeepsSuccessThatTheUndoCannotRead(t *testing.T) {
 	t.Parallel()
 	b := setup(t)
 	pinned := awaitedVault("response.ref")
-	h := b.endpoint(versions{text: pinned, latest: pinned})
-	do := sagastore.OpenStep{Claimed: attempt(saga.Do, b.prepare(h)), Sent: true}
-	got, err := h.ClassifyPayload(t.Context(), do, []byte(`{"ref":"7","ok":true}`))
+	e := b.endpoint(versions{text: pinned, latest: pinned})
+	do := sagastore.OpenStep{Claimed: attempt(saga.Do, b.prepare(e)), Sent: true}
+	got, err := e.ClassifyPayload(t.Context(), do, []byte(`{"ref":"7","ok":true}`))
 	require.NoError(t, err)
 	require.Equal(t, saga.OutcomeSucceeded, got.Result.Outcome)
 	require.Equal(t, saga.UndoBroken, got.Result.UndoMode)

@@ -47,6 +47,7 @@ type flusher struct {
 
 // flush is a single flush shared by the responses waiting for it.
 type flush struct {
+	// dirs holds the directories that had been written to when the flush began.
 	dirs []string
 	// finishedRequests is the number of requests that had finished writing when the flush began.
 	finishedRequests int64

@@ -24,7 +24,7 @@ type Ops struct {
 	Metrics *prometheus.Registry
 	// Loops holds the service's loops. One that is stuck fails /healthz. One that returns errors does
 	// not, or an outage of the database would restart every process.
-	Loops loop.Tracker
+	Loops loop.Health
 
 	mu     sync.Mutex
 	checks map[string]func(ctx context.Context) error

@@ -51,7 +51,7 @@ func TestOps_FailsLivenessWhileALoopIsStuck(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		ops := NewOps()
-		ctx := loop.WithTracker(t.Context(), &ops.Loops)
+		ctx := loop.WithHealth(t.Context(), &ops.Loops)
 		sweeper := loop.Loop{Name: "sweep sagas", Interval: time.Second, Timeout: time.Minute, Logger: slog.New(slog.DiscardHandler)}
 		go sweeper.Run(ctx, func(context.Context) error {
 			<-ctx.Done() // ignores the deadline

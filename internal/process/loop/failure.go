@@ -16,7 +16,7 @@ type Failure struct {
 }
 
 // Observe records the result of an attempt; a nil err means success. It ignores errors once ctx is
-// canceled. A persistent failure is also reported to the context's Tracker.
+// canceled. A persistent failure is also reported to the context's Health.
 func (s *Failure) Observe(ctx context.Context, log *slog.Logger, err error, msg string, args ...any) {
 	s.report(ctx, err, msg)
 	s.Log(ctx, log, err, msg, args...)

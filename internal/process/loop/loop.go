@@ -26,13 +26,13 @@ type Loop struct {
 	// Interval is the pause after a turn. A turn may change it.
 	Interval time.Duration
 	// Timeout limits a turn, so that a dead connection cannot stop the loop. It must exceed the
-	// duration of the longest legitimate turn. A turn that ignores it is listed by [Tracker.Stuck].
+	// duration of the longest legitimate turn. A turn that ignores it is listed by [Health.Stuck].
 	Timeout time.Duration
 	// WaitFirst makes the loop pause before its first turn too.
 	WaitFirst bool
 	// Wake, if not nil, ends a pause early.
 	Wake <-chan struct{}
-	// LogOnly keeps failures out of the [Tracker]. It is for a loop that has its own readiness
+	// LogOnly keeps failures out of the [Health]. It is for a loop that has its own readiness
 	// check, or whose failures do not affect the service's health.
 	LogOnly bool
 	Logger  *slog.Logger

@@ -123,8 +123,8 @@ func TestLoop_LogsAFailureAndItsEndOnce(t *testing.T) {
 func TestLoop_ReportsAPersistentFailureUnlessLogOnly(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		var tracker loop.Tracker
-		ctx := loop.WithTracker(t.Context(), &tracker)
+		var health loop.Health
+		ctx := loop.WithHealth(t.Context(), &health)
 		quiet := sweeper()
 		quiet.Name = "delete expired data"
 		quiet.LogOnly = true
@@ -134,15 +134,15 @@ func TestLoop_ReportsAPersistentFailureUnlessLogOnly(t *testing.T) {
 
 		<-time.After(15 * time.Second)
 
-		require.Equal(t, []string{"failed to sweep sagas: database is down"}, tracker.Failures())
+		require.Equal(t, []string{"failed to sweep sagas: database is down"}, health.Failures())
 	})
 }
 
-func TestTracker_ListsOnlyLoopsThatIgnoreTheirDeadlineAsStuck(t *testing.T) {
+func TestHealth_ListsOnlyLoopsThatIgnoreTheirDeadlineAsStuck(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		var tracker loop.Tracker
-		ctx := loop.WithTracker(t.Context(), &tracker)
+		var health loop.Health
+		ctx := loop.WithHealth(t.Context(), &health)
 		timingOut := sweeper()
 		timingOut.Name = "delete expired data"
 		timingOut.LogOnly = true
@@ -157,24 +157,24 @@ func TestTracker_ListsOnlyLoopsThatIgnoreTheirDeadlineAsStuck(t *testing.T) {
 		})
 
 		<-time.After(sweeper().Timeout)
-		require.Empty(t, tracker.Stuck())
+		require.Empty(t, health.Stuck())
 
 		<-time.After(time.Minute)
-		require.Equal(t, []string{"stuck trying to sweep sagas: restart the process"}, tracker.Stuck())
-		require.Equal(t, tracker.Stuck(), tracker.Failures())
+		require.Equal(t, []string{"stuck trying to sweep sagas: restart the process"}, health.Stuck())
+		require.Equal(t, health.Stuck(), health.Failures())
 
 		close(release)
 		synctest.Wait()
-		require.Empty(t, tracker.Stuck())
+		require.Empty(t, health.Stuck())
 	})
 }
 
-func TestTracker_ExportsTheOldestLastTurnOfRunningLoops(t *testing.T) {
+func TestHealth_ExportsTheOldestLastTurnOfRunningLoops(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		var tracker loop.Tracker
+		var health loop.Health
 		metrics := prometheus.NewPedanticRegistry()
-		metrics.MustRegister(&tracker)
+		metrics.MustRegister(&health)
 		age := func() time.Duration {
 			families, err := metrics.Gather()
 			require.NoError(t, err)
@@ -182,7 +182,7 @@ func TestTracker_ExportsTheOldestLastTurnOfRunningLoops(t *testing.T) {
 			require.Len(t, families[0].GetMetric(), 1)
 			return time.Since(time.Unix(int64(families[0].GetMetric()[0].GetGauge().GetValue()), 0))
 		}
-		ctx := loop.WithTracker(t.Context(), &tracker)
+		ctx := loop.WithHealth(t.Context(), &health)
 		go sweeper().Run(ctx, func(context.Context) error { return nil })
 		stuck, stop := context.WithCancel(ctx)
 		go sweeper().Run(stuck, func(context.Context) error {

@@ -203,11 +203,11 @@ func (s *sourceStream) readSequence(ctx context.Context) (idSequence, error) {
 }
 
 // advanceSQL returns a statement that moves the sequence past an ID, or "" if there is no sequence.
-func (q idSequence) advanceSQL(id int64) string {
-	if q.name == "" {
+func (seq idSequence) advanceSQL(id int64) string {
+	if seq.name == "" {
 		return ""
 	}
-	literal := "'" + strings.ReplaceAll(q.name, "'", "''") + "'"
+	literal := "'" + strings.ReplaceAll(seq.name, "'", "''") + "'"
 	return fmt.Sprintf("SELECT setval(%s, greatest(nextval(%[1]s), %d));", literal, id)
 }
 

@@ -118,13 +118,13 @@ type unwrittenResults struct {
 // that failure. It leaves out the results of the destination's earlier versions.
 func (u *unitOfWork) collectUnwritten(failing *saga.Step) unwrittenResults {
 	var results unwrittenResults
-	for _, aggregate := range u.aggs {
-		for _, s := range aggregate.agg.Sagas {
+	for _, l := range u.aggs {
+		for _, s := range l.agg.Sagas {
 			step := s.Step(failing.Dest, saga.Do)
 			if step == nil || step.SpecVersion < failing.SpecVersion {
 				continue
 			}
-			stored, _ := aggregate.snapshot(s.ID)
+			stored, _ := l.snapshot(s.ID)
 			justFailed := stored.head.Cause == "" && s.Cause == step.Dest
 			_, justSucceeded := u.settled[responseKey{s.ID, step.Dest, step.Since}]
 			switch {

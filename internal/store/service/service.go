@@ -141,7 +141,7 @@ func (v Service) RunGroup(ctx context.Context, env process.Env, g *lifecycle.Gro
 	if env.Pool != nil {
 		g.Add("release", func(ctx context.Context) error { return watchRelease(ctx, env) })
 	}
-	return g.Run(loop.WithTracker(ctx, &ops.Loops))
+	return g.Run(loop.WithHealth(ctx, &ops.Loops))
 }
 
 const preflightTimeout = 3 * time.Second

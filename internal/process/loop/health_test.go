@@ -13,12 +13,12 @@ import (
 	"github.com/ebbline/ebb/internal/process/loop"
 )
 
-func TestTracker_ListsOnlyPersistentFailures(t *testing.T) {
+func TestHealth_ListsOnlyPersistentFailures(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		var tracker loop.Tracker
+		var health loop.Health
 		var claims, calls loop.Failure
-		ctx, cancel := context.WithCancel(loop.WithTracker(t.Context(), &tracker))
+		ctx, cancel := context.WithCancel(loop.WithHealth(t.Context(), &health))
 		defer cancel()
 		log := slog.New(slog.DiscardHandler)
 		denied := errors.New("denied")
@@ -26,7 +26,7 @@ func TestTracker_ListsOnlyPersistentFailures(t *testing.T) {
 			claims.Observe(ctx, log, err, "claim")
 			calls.Log(ctx, log, err, "call")
 			<-time.After(10 * time.Second)
-			return tracker.Failures()
+			return health.Failures()
 		}
 		require.Empty(t, observe(denied), "a single failure")
 		require.Equal(t, []string{"claim: denied"}, observe(denied))
@@ -34,9 +34,9 @@ func TestTracker_ListsOnlyPersistentFailures(t *testing.T) {
 		require.Empty(t, observe(denied))
 		require.NotEmpty(t, observe(denied))
 		<-time.After(time.Hour)
-		require.Empty(t, tracker.Failures(), "no longer retried")
+		require.Empty(t, health.Failures(), "no longer retried")
 		require.NotEmpty(t, observe(denied))
 		cancel()
-		require.Empty(t, tracker.Failures(), "the loop has exited")
+		require.Empty(t, health.Failures(), "the loop has exited")
 	})
 }

@@ -20,10 +20,10 @@ const (
 	stuckAfter = 30 * time.Second
 )
 
-// Tracker collects the persistent failures of a service, so that a retry loop cannot fail without
+// Health collects the persistent failures of a service, so that a retry loop cannot fail without
 // affecting the service's health. As a [prometheus.Collector], it exports the time of each running
 // loop's last turn. The zero value is ready to use.
-type Tracker struct {
+type Health struct {
 	failing sync.Map // *Failure to *attempt
 	running sync.Map // set of *progress
 }
@@ -43,17 +43,17 @@ type attempt struct {
 	stopped func() error // returns non-nil once the retry loop has exited
 }
 
-type trackerKey struct{}
+type healthKey struct{}
 
-// WithTracker returns a context under which Loop.Run and Failure.Observe report to t.
-func WithTracker(ctx context.Context, t *Tracker) context.Context {
-	return context.WithValue(ctx, trackerKey{}, t)
+// WithHealth returns a context under which Loop.Run and Failure.Observe report to h.
+func WithHealth(ctx context.Context, h *Health) context.Context {
+	return context.WithValue(ctx, healthKey{}, h)
 }
 
 // Stuck returns one message for each loop whose turn has long passed its deadline, sorted. Only a
 // restart of the process helps such a loop.
-func (t *Tracker) Stuck() (messages []string) {
-	for key := range t.running.Range {
+func (h *Health) Stuck() (messages []string) {
+	for key := range h.running.Range {
 		p, _ := key.(*progress)
 		if deadline := p.deadline.Load(); deadline != nil && time.Since(*deadline) > stuckAfter {
 			messages = append(messages, "stuck trying to "+p.name+": restart the process")
@@ -64,57 +64,57 @@ func (t *Tracker) Stuck() (messages []string) {
 }
 
 // Failures returns one message for each distinct persistent failure and each stuck loop, sorted.
-func (t *Tracker) Failures() []string {
-	messages := t.Stuck()
-	for key, value := range t.failing.Range {
+func (h *Health) Failures() []string {
+	messages := h.Stuck()
+	for key, value := range h.failing.Range {
 		if a, ok := value.(*attempt); ok && a.stopped() == nil && time.Since(a.at) < abandonedAfter {
 			messages = append(messages, a.message)
 		} else {
-			t.failing.CompareAndDelete(key, value)
+			h.failing.CompareAndDelete(key, value)
 		}
 	}
 	slices.Sort(messages)
 	return slices.Compact(messages)
 }
 
-// report updates the context's tracker, if any.
+// report updates the context's health, if any.
 func (s *Failure) report(ctx context.Context, err error, msg string) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	t, ok := ctx.Value(trackerKey{}).(*Tracker)
+	h, ok := ctx.Value(healthKey{}).(*Health)
 	switch {
 	case !ok || s.since.IsZero():
 	case err == nil:
-		t.failing.Delete(s)
+		h.failing.Delete(s)
 	case time.Since(s.since) >= persistentAfter:
-		t.failing.Store(s, &attempt{fmt.Sprintf("%s: %v", msg, err), time.Now(), ctx.Err})
+		h.failing.Store(s, &attempt{fmt.Sprintf("%s: %v", msg, err), time.Now(), ctx.Err})
 	}
 }
 
-// track lists a loop in the context's tracker, if any, until untrack is called. The last turn
+// track lists a loop in the context's health, if any, until untrack is called. The last turn
 // starts at the current time, so that a loop that hangs in its first turn shows too.
 func track(ctx context.Context, name string) (p *progress, untrack func()) {
 	p = &progress{name: name}
 	p.lastTurn.Store(time.Now().UnixMilli())
-	t, ok := ctx.Value(trackerKey{}).(*Tracker)
+	h, ok := ctx.Value(healthKey{}).(*Health)
 	if !ok {
 		return p, func() {}
 	}
-	t.running.Store(p, nil)
-	return p, func() { t.running.Delete(p) }
+	h.running.Store(p, nil)
+	return p, func() { h.running.Delete(p) }
 }
 
 var lastTurnDesc = prometheus.NewDesc("ebb_loop_last_turn_timestamp_seconds",
 	"Unix time at which a background loop last finished a turn, successfully or not.", []string{"loop"}, nil)
 
 // Describe implements prometheus.Collector.
-func (*Tracker) Describe(ch chan<- *prometheus.Desc) { ch <- lastTurnDesc }
+func (*Health) Describe(ch chan<- *prometheus.Desc) { ch <- lastTurnDesc }
 
 // Collect implements prometheus.Collector. Of the loops that share a name, such as those of several
 // sources, it reports the one that has waited longest.
-func (t *Tracker) Collect(ch chan<- prometheus.Metric) {
+func (h *Health) Collect(ch chan<- prometheus.Metric) {
 	oldest := map[string]int64{}
-	for key := range t.running.Range {
+	for key := range h.running.Range {
 		p, _ := key.(*progress)
 		at := p.lastTurn.Load()
 		if other, ok := oldest[p.name]; !ok || at < other {
