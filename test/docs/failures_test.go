@@ -35,7 +35,8 @@ func TestFailures_ReferencedTestsExist(t *testing.T) {
 	rows := regexp.MustCompile(`(?m)^\| (.+) \| .+ \| (.+) \|$`).FindAllStringSubmatch(read(t, "test/failures.md"), -1)
 	require.NotEmpty(t, rows)
 	for _, row := range rows {
-		failure, tests := row[1], row[2]
+		failure := row[1]
+		tests := row[2]
 		if failure == "Failure" { // a table's header
 			continue
 		}
