@@ -198,7 +198,8 @@ func (s *stack) testObservability(t *testing.T) {
 	}
 	s.run(t, "docker compose --profile observability up --detach --wait "+services)
 
-	for query, want := range map[string]string{`sum(up)`: "10", `count(ebb_slot_lag_bytes{subject="outbox"})`: "1"} {
+	const targets = "9" // three consumers, Ebb's four other services, and the sample's service and handler
+	for query, want := range map[string]string{`sum(up)`: targets, `count(ebb_slot_lag_bytes{subject="outbox"})`: "1"} {
 		eventually(t, func() (bool, string) {
 			body := s.get(t, "prometheus", "9090/tcp", "/api/v1/query?query="+url.QueryEscape(query))
 			var response struct {
