@@ -34,6 +34,7 @@ func TestHandler_WritesToADatabase(t *testing.T) {
 	requirePrograms(t, "psql")
 	sh := initHandler(t, "invoices")
 	implementHandler(t, sh, "invoices")
+	sh.Run("go -C handlers mod tidy -diff")
 	sh.Run("go -C handlers vet ./...")
 	sh.Start("ebb up")
 	sh.Await("ebb destination list", "…\ninvoices …\n…")
