@@ -44,6 +44,17 @@ func repositoryFiles(t *testing.T) (names []string) {
 	return names
 }
 
+// manualPages returns the paths of the Markdown pages in docs.
+func manualPages(t *testing.T) (pages []string) {
+	t.Helper()
+	for _, name := range repositoryFiles(t) {
+		if strings.HasPrefix(name, "docs/") && path.Ext(name) == ".md" {
+			pages = append(pages, name)
+		}
+	}
+	return pages
+}
+
 // anchors returns the fragment identifiers that GitHub generates for a page's headings.
 func anchors(page string) (ids []string) {
 	seen := map[string]int{}
@@ -107,10 +118,8 @@ func TestIndex_ListsEveryPage(t *testing.T) {
 	t.Parallel()
 	const index = "docs/README.md"
 	listed := append(relativeLinks(t, index), index)
-	for _, name := range repositoryFiles(t) {
-		if strings.HasPrefix(name, "docs/") && path.Ext(name) == ".md" {
-			assert.True(t, slices.Contains(listed, name), "%s does not link to %s", index, name)
-		}
+	for _, name := range manualPages(t) {
+		assert.True(t, slices.Contains(listed, name), "%s does not link to %s", index, name)
 	}
 }
 

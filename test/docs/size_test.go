@@ -1,7 +1,6 @@
 package docs
 
 import (
-	"path"
 	"strings"
 	"testing"
 
@@ -18,12 +17,7 @@ func countWords(t *testing.T, pages ...string) (words int) {
 
 func TestManual_StaysShort(t *testing.T) {
 	t.Parallel()
-	var pages []string
-	for _, name := range repositoryFiles(t) {
-		if strings.HasPrefix(name, "docs/") && path.Ext(name) == ".md" {
-			pages = append(pages, name)
-		}
-	}
+	pages := manualPages(t)
 	assert.LessOrEqual(t, len(pages), 30, "pages in docs")
 	assert.LessOrEqual(t, countWords(t, pages...), 80_000, "words in docs")
 }

@@ -32,7 +32,7 @@ func newReader(t *testing.T) *doctest.Shell {
 func copyExample(t *testing.T, sh *doctest.Shell, name, dir string, withPorts ...string) {
 	t.Helper()
 	example := filepath.Join(sh.Dir, dir)
-	require.NoError(t, os.CopyFS(example, os.DirFS(filepath.Join("../../examples", name))))
+	require.NoError(t, os.CopyFS(example, os.DirFS(filepath.Join(examplesDir, name))))
 	for _, file := range withPorts {
 		path := filepath.Join(example, file)
 		text, err := os.ReadFile(path)
@@ -89,9 +89,7 @@ func TestDocs_GoConsumer(t *testing.T) {
 
 	// The reader's own project has a database with the same tables.
 	server := startEmptyServer(t)
-	tables, err := os.ReadFile("../../examples/travel/sources/dev.sql")
-	require.NoError(t, err)
-	server.exec(string(tables))
+	server.exec(readExampleFile(t, "travel", "sources/dev.sql"))
 
 	sh.Replace = append(sh.Replace,
 		"=../ebb", "='"+clone+"'",
