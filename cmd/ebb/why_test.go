@@ -158,7 +158,7 @@ func TestWhy_ExplainsWaitingOrders(t *testing.T) {
 	done := p.finishOrder("kim", "7")
 	order := strconv.FormatInt(done.Order.ID, 10)
 	effects := p.runJSON("run", "simulator", "ledger", order, "--destination", "billing")
-	is := "order " + order + `: Completed. \d steps succeeded.\n  event: OrderCreated, committed at `
+	is := "order " + order + `: Completed. \d steps succeeded.\n  event: OrderCreated, published at `
 	for id, says := range map[string]string{
 		order: "^" + is, done.Saga.ID: "^matched event ID in " + is, done.Saga.Steps[0].Key: "^matched idempotency key in " + is,
 		"kim":                           "^the latest order for customer kim is " + is,

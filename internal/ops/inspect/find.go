@@ -201,12 +201,12 @@ func WhySagas(ctx context.Context, cfg StatusConfig, sagas []sagastore.SagaView)
 	for _, note := range a.Notes {
 		a.Why += " " + note + "."
 	}
-	committed := v.CreatedAt
-	err = cfg.Pool.QueryRow(ctx, "SELECT created_at FROM ebb.events WHERE id = $1", [16]byte(v.ID)).Scan(&committed)
+	published := v.CreatedAt
+	err = cfg.Pool.QueryRow(ctx, "SELECT created_at FROM ebb.events WHERE id = $1", [16]byte(v.ID)).Scan(&published)
 	if err != nil && !errors.Is(err, pgx.ErrNoRows) {
 		return a, fmt.Errorf("read event: %w", err)
 	}
-	a.Event = fmt.Sprintf("%s, committed at %s and read at %s", v.EventType, formatTime(&committed), v.CreatedAt.UTC().Format("15:04:05Z"))
+	a.Event = fmt.Sprintf("%s, published at %s and read at %s", v.EventType, formatTime(&published), v.CreatedAt.UTC().Format("15:04:05Z"))
 	return a, nil
 }
 
