@@ -93,7 +93,7 @@ func printRecovery(w io.Writer, r *recovery.Report) {
 	if d == nil {
 		return
 	}
-	fmt.Fprintf(w, "in doubt    %d steps, of which %d need action; others will if a rejection leaves their outcome unknown\n",
+	fmt.Fprintf(w, "in doubt    %d steps, of which %d need action now; Ebb asks about the others only if it cannot settle them\n",
 		d.InDoubt, d.Parked)
 	printAllInDoubt(w, d.AllInDoubt)
 	for _, decision := range d.Decisions {

@@ -11,9 +11,10 @@ import (
 	"github.com/ebbline/ebb/internal/store/sagastore"
 )
 
-// unreported lists the entry kinds that are too numerous to include in the report when restored.
+// unreported lists the entry kinds that the report does not list as restored. Most are too numerous. That of an operation restores only
+// its state, and nothing if the operation began after the backup.
 var unreported = []sagastore.EntryKind{
-	sagastore.ActionRecorded, sagastore.SagaCheckpoint, sagastore.SessionRevoked,
+	sagastore.ActionRecorded, sagastore.SagaCheckpoint, sagastore.SessionRevoked, sagastore.OperationChanged,
 }
 
 // restoreDestinations restores destination versions. They determine the steps of the lost events.
