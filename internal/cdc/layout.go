@@ -103,7 +103,7 @@ func (l Layout) Versioned() bool { return !l.Spec.Fields.Version.IsZero() }
 
 // Limitations describes the guarantees that the table cannot support, each with its remedy.
 func (l Layout) Limitations() (out []string) {
-	const addTime = "add `created_at timestamptz DEFAULT clock_timestamp()` and map it as fields.time"
+	const addTime = "map the row's time as fields.time, or first add `created_at timestamptz DEFAULT clock_timestamp()`"
 	switch {
 	case l.Spec.Outbox.RowsDeleted():
 		out = append(out, "rows are deleted: Ebb cannot audit them, and after a lost slot or topic the service must publish them again; "+
