@@ -42,7 +42,7 @@ func (f bulkFlags) startOperation(e *env, db dbFlags, s bulk.Selection, scan bul
 	if err := f.checkSelection(s); err != nil {
 		return err
 	}
-	r, err := e.openReader(db)
+	r, err := e.openOrders(db)
 	if err != nil {
 		return err
 	}

@@ -3,6 +3,7 @@ package main
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"os"
 	"strings"
@@ -10,8 +11,10 @@ import (
 	"github.com/ebbline/ebb/cmd/internal/dial"
 	"github.com/ebbline/ebb/internal/destinations/awsauth"
 	"github.com/ebbline/ebb/internal/ops/setup"
+	"github.com/ebbline/ebb/internal/process"
 	"github.com/ebbline/ebb/internal/process/names"
 	"github.com/ebbline/ebb/internal/process/runfile"
+	"github.com/ebbline/ebb/internal/store/dbidentity"
 	"github.com/ebbline/ebb/internal/store/service"
 )
 
@@ -181,12 +184,43 @@ func (e *env) openReader(db dbFlags) (*dial.Reader, error) {
 	return e.dialer(w).Reader(e.ctx)
 }
 
-// openOperatorSession opens the saga store for an operator's command that publishes events.
+// openOrders is like openReader, for a command that shows or changes orders.
+func (e *env) openOrders(db dbFlags) (*dial.Reader, error) {
+	r, err := e.openReader(db)
+	if err != nil {
+		return nil, err
+	}
+	if err := checkOrders(e.ctx, r.Env); err != nil {
+		r.Close()
+		return nil, err
+	}
+	return r, nil
+}
+
+// openOperatorSession opens the saga store for a command that changes orders and publishes events.
 func (e *env) openOperatorSession(w connFlags) (*service.Session, error) {
 	if err := w.resolveAddrs(false); err != nil {
 		return nil, err
 	}
-	return e.dialer(w).Session(e.ctx, 3)
+	s, err := e.dialer(w).Session(e.ctx, 3)
+	if err != nil {
+		return nil, err
+	}
+	if err := checkOrders(e.ctx, s.Env); err != nil {
+		s.Close()
+		return nil, err
+	}
+	return s, nil
+}
+
+// checkOrders fails if the database may have been restored, and awaits its recovery. It would then show a refund as blocked
+// although it has been made, and an operator might make it again.
+func checkOrders(ctx context.Context, env process.Env) error {
+	err := dbidentity.CheckAdmitted(ctx, env.Pool, env.Namespace)
+	if errors.Is(err, dbidentity.ErrNotAdmitted) {
+		return fmt.Errorf("%w; `ebb status` says what to do", err)
+	}
+	return err
 }
 
 // from returns a hint that names the source of an address, so that the user knows where to change

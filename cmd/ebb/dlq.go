@@ -53,7 +53,7 @@ Examples:
 }
 
 func (c *dlqListCmd) Run(e *env) error {
-	r, err := e.openReader(c.dbFlags)
+	r, err := e.openOrders(c.dbFlags)
 	if err != nil {
 		return err
 	}
@@ -127,7 +127,7 @@ func (dlqShowCmd) Help() string {
 }
 
 func (c *dlqShowCmd) Run(e *env) error {
-	r, err := e.openReader(c.dbFlags)
+	r, err := e.openOrders(c.dbFlags)
 	if err != nil {
 		return err
 	}

@@ -77,6 +77,7 @@ func exitCode(err error) int {
 		cmderr.Is[*recovery.NoConnectorError](err):
 		return exitNotFound
 	case bulk.IsRejected(err), cmderr.Is[*dbidentity.RejectedError](err), cmderr.Is[*dbidentity.BusyError](err),
+		errors.Is(err, dbidentity.ErrNotAdmitted),
 		errors.Is(err, provision.ErrRejected), errors.Is(err, backfill.ErrUnfinished), cmderr.Is[*cdc.GapError](err),
 		errors.Is(err, sagastore.ErrUnreleasedSchema), errors.Is(err, sagastore.ErrServicesRunning), cmderr.Is[*migrate.ChangedError](err),
 		errors.Is(err, recovery.ErrContradicted), errors.Is(err, retention.ErrIncomplete), cmderr.Is[*cmderr.RejectedError](err):

@@ -34,7 +34,7 @@ func (operationListCmd) Help() string {
 }
 
 func (c *operationListCmd) Run(e *env) error {
-	r, err := e.openReader(c.dbFlags)
+	r, err := e.openOrders(c.dbFlags)
 	if err != nil {
 		return err
 	}
@@ -70,7 +70,7 @@ func (operationShowCmd) Help() string {
 }
 
 func (c *operationShowCmd) Run(e *env) error {
-	r, err := e.openReader(c.dbFlags)
+	r, err := e.openOrders(c.dbFlags)
 	if err != nil {
 		return err
 	}
@@ -128,7 +128,7 @@ Example:
 }
 
 func (c *operationWaitCmd) Run(e *env) error {
-	r, err := e.openReader(c.dbFlags)
+	r, err := e.openOrders(c.dbFlags)
 	if err != nil {
 		return err
 	}
@@ -164,7 +164,7 @@ type operationArgs struct {
 }
 
 func (c *operationArgs) apply(e *env, change bulk.Change) error {
-	r, err := e.openReader(c.dbFlags)
+	r, err := e.openOrders(c.dbFlags)
 	if err != nil {
 		return err
 	}

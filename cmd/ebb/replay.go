@@ -98,7 +98,7 @@ func (c *replayCmd) acceptLoss(e *env, s bulk.Selection) error {
 	if err := c.confirmFlags.check(); err != nil {
 		return err
 	}
-	r, err := e.openReader(c.dbFlags)
+	r, err := e.openOrders(c.dbFlags)
 	if err != nil {
 		return err
 	}

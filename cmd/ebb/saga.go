@@ -73,7 +73,7 @@ func (c *sagaListCmd) Run(e *env) error {
 			return cmderr.Usage(fmt.Errorf("--after: %w; use the last ID from the previous page", err))
 		}
 	}
-	r, err := e.openReader(c.dbFlags)
+	r, err := e.openOrders(c.dbFlags)
 	if err != nil {
 		return err
 	}
@@ -124,7 +124,7 @@ func (sagaShowCmd) Help() string {
 }
 
 func (c *sagaShowCmd) Run(e *env) error {
-	r, err := e.openReader(c.dbFlags)
+	r, err := e.openOrders(c.dbFlags)
 	if err != nil {
 		return err
 	}
@@ -267,7 +267,7 @@ func (c *sagaCancelCmd) acceptLoss(e *env, s bulk.Selection) error {
 	if err := c.confirmFlags.check(); err != nil {
 		return err
 	}
-	r, err := e.openReader(c.dbFlags)
+	r, err := e.openOrders(c.dbFlags)
 	if err != nil {
 		return err
 	}

@@ -42,7 +42,7 @@ func (c *sagaSheetCmd) Run(e *env) error {
 	if c.Format == spreadsheet.XLSX && e.live {
 		return cmderr.Usage(errors.New("a terminal cannot show a workbook; add > sheet.xlsx"))
 	}
-	r, err := e.openReader(c.dbFlags)
+	r, err := e.openOrders(c.dbFlags)
 	if err != nil {
 		return err
 	}

@@ -35,6 +35,9 @@ func (c *whyCmd) Run(e *env) error {
 		return err
 	}
 	defer r.Close()
+	if err := checkOrders(e.ctx, r.Env); err != nil {
+		return err
+	}
 	a, err := inspect.Why(e.ctx, cfg, c.ID)
 	if err != nil {
 		return err

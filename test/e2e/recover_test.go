@@ -46,8 +46,10 @@ func TestUp_CompletesNewOrdersAfterLostCommits(t *testing.T) {
 	s.ebb.Launch()
 	require.Contains(t, s.ebb.AwaitRejection(), "ebb recover")
 	s.requirePage(s.ebb.API()+"/docs/guides/troubleshoot.md", "Database not trusted") // the rest of the console is unavailable
+	s.requireOrdersWithheld("its server has restarted")
 	s.recoverWithout(lost)
 	s.awaitReady() // without a restart
+	require.Contains(t, s.exits(0, "why", "order/1"), "Completed")
 
 	s.requireNewOrderCompletes()
 	s.oracleAfterLoss(lost)
@@ -282,6 +284,19 @@ func (s *stack) recoverWithout(lost ...string) string {
 	}
 	s.exits(0, "recover", "--source", "order", "--accept-loss")
 	return out
+}
+
+// requireOrdersWithheld checks that no command shows or changes the orders of a database that awaits its recovery.
+func (s *stack) requireOrdersWithheld(reason string) {
+	s.t.Helper()
+	const confirmed = " --yes --reason test"
+	for _, command := range []string{
+		"why order/1", "saga list", "saga show order/1", "saga sheet --destination billing", "dlq list", "operation list",
+		"saga retry order/1" + confirmed, "saga cancel order/1" + confirmed, "saga undo order/1" + confirmed,
+		"saga skip order/1 billing" + confirmed, "replay billing order/1" + confirmed, "dlq dismiss" + confirmed,
+	} {
+		require.Contains(s.t, s.exits(harness.ExitRejected, strings.Fields(command)...), reason, command)
+	}
 }
 
 // awaitCreateSaga waits until the saga of an order's create event has a state. The sample need not have the order.

@@ -48,6 +48,7 @@ type round struct {
 	pingKafka func() error
 	lag       func() (Snapshot, error)
 	rejection func() (*inspect.Finding, error)
+	admitted  func() error // the result of [dbidentity.CheckAdmitted]
 	coverage  func() ([]audit.Coverage, error)
 	work      func() (inspect.Work, error)
 
@@ -61,6 +62,7 @@ func newRound(ctx context.Context, c *Checker) *round {
 	r.pingKafka = sync.OnceValue(func() error { return r.ping(ctx) })
 	r.lag = once(ctx, r.readLag)
 	r.rejection = once(ctx, r.readStoppage)
+	r.admitted = sync.OnceValue(func() error { return r.checkAdmitted(ctx) })
 	r.coverage = once(ctx, func(ctx context.Context) ([]audit.Coverage, error) { return audit.ReadCoverage(ctx, r.Pool) })
 	r.work = once(ctx, func(ctx context.Context) (inspect.Work, error) { return c.readWork(ctx, r.StatusConfig) })
 	if err := pgsession.ReadUnlessLocked(ctx, r.DSN, r.load); err != nil {
@@ -76,6 +78,12 @@ func once[T any](ctx context.Context, read func(context.Context) (T, error)) fun
 		defer cancel()
 		return read(ctx)
 	})
+}
+
+func (r *round) checkAdmitted(ctx context.Context) error {
+	ctx, cancel := context.WithTimeout(ctx, checkTimeout)
+	defer cancel()
+	return dbidentity.CheckAdmitted(ctx, r.Pool, r.Namespace)
 }
 
 var errNoTables = errors.New("Ebb's tables are missing") //nolint:staticcheck // Ebb is a name

@@ -46,13 +46,11 @@ func (c *Checker) checkAddress(ctx context.Context, server Server, id Identity) 
 	if c.cfg.EmbeddedPostgres || len(id.Addresses) == 0 || slices.Contains(id.Addresses, address) {
 		return nil
 	}
-	var isNewInstance bool
-	err := c.conn.QueryRow(ctx, "SELECT EXISTS (SELECT FROM ebb.verified_topics WHERE topic = $1 AND instance <> $2)",
-		c.kafka.topic, server.instance()).Scan(&isNewInstance)
+	isNew, err := isNewInstance(ctx, c.conn, c.cfg.Namespace, server)
 	if err != nil {
-		return fmt.Errorf("read ebb.verified_topics: %w", err)
+		return err
 	}
-	if !isNewInstance {
+	if !isNew {
 		return nil
 	}
 	return reject(OtherAddress, "this database may be a copy: its server is new or has restarted, and this process reaches it at %s, "+
