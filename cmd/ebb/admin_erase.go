@@ -65,6 +65,9 @@ func (c *eraseCmd) Run(e *env) error {
 		return err
 	}
 	defer env.Pool.Close()
+	if err := checkOrders(e.ctx, env); err != nil {
+		return err
+	}
 	eraser := retention.Eraser{Env: env, Keyring: keys}
 	out := eraseResult{dryRun: true}
 	out.Plan, err = eraser.Plan(e.ctx, retention.Selection{Customer: c.Customer, Aggregate: c.ID, Source: c.Source})

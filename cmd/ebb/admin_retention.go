@@ -48,6 +48,9 @@ func (c *retentionCmd) Run(e *env) error {
 		return err
 	}
 	defer env.Pool.Close()
+	if err := checkOrders(e.ctx, env); err != nil {
+		return err
+	}
 	cleaner, err := retention.New(retention.Config{Env: env, Keep: c.Keep})
 	if err != nil {
 		return cmderr.Usage(err)

@@ -213,12 +213,12 @@ func (e *env) openOperatorSession(w connFlags) (*service.Session, error) {
 	return s, nil
 }
 
-// checkOrders fails if the database may have been restored, and awaits its recovery. It would then show a refund as blocked
-// although it has been made, and an operator might make it again.
+// checkOrders fails if the database may have been restored and has not been recovered. It could then show a refund as
+// blocked although that has been made, and an operator might make it again.
 func checkOrders(ctx context.Context, env process.Env) error {
 	err := dbidentity.CheckAdmitted(ctx, env.Pool, env.Namespace)
 	if errors.Is(err, dbidentity.ErrNotAdmitted) {
-		return fmt.Errorf("%w; `ebb status` says what to do", err)
+		return fmt.Errorf("%w; start Ebb if it is stopped, and run `ebb status` to see whether it needs a recovery", err)
 	}
 	return err
 }

@@ -24,6 +24,7 @@ func TestRestoredDatabase_GivesNoAdviceAboutOrders(t *testing.T) {
 	c.exec(`INSERT INTO ebb.database_identities (token, system_id, timeline, oids, kafka, finished_at)
 		VALUES (gen_random_uuid(), 'that of the lost server', 1, '', gen_random_uuid(), now())`)
 	require.NotContains(t, status(), advice)
+	require.NotContains(t, status(), "1 needs action")
 	require.Contains(t, status(), "may be out of date")
 	code, stdout, stderr := ebb(t, "why", "order/1", "--dsn", c.dsn)
 	require.Equal(t, exitRejected, code)

@@ -11,8 +11,8 @@ import (
 	"github.com/ebbline/ebb/internal/store/sagastore"
 )
 
-// unreported lists the entry kinds that the report does not list as restored. Most are too numerous. That of an operation restores only
-// its state, and nothing if the operation began after the backup.
+// unreported lists the entry kinds that the report does not list as restored. Most are too numerous. An operation's entry
+// restores only its state, and nothing if the operation began after the backup.
 var unreported = []sagastore.EntryKind{
 	sagastore.ActionRecorded, sagastore.SagaCheckpoint, sagastore.SessionRevoked, sagastore.OperationChanged,
 }

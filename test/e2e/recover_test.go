@@ -294,6 +294,7 @@ func (s *stack) requireOrdersWithheld(reason string) {
 		"why order/1", "saga list", "saga show order/1", "saga sheet --destination billing", "dlq list", "operation list",
 		"saga retry order/1" + confirmed, "saga cancel order/1" + confirmed, "saga undo order/1" + confirmed,
 		"saga skip order/1 billing" + confirmed, "replay billing order/1" + confirmed, "dlq dismiss" + confirmed,
+		"admin erase --customer c-1" + confirmed, "admin retention",
 	} {
 		require.Contains(s.t, s.exits(harness.ExitRejected, strings.Fields(command)...), reason, command)
 	}

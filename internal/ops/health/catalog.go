@@ -86,9 +86,9 @@ var catalog = []check{
 	{name: "consumers", subject: subjectKafka, run: checkStalls},
 	{name: "expiry", subject: subjectKafka, run: checkExpiry, maxAge: time.Minute, monitored: true},
 	{name: "files", subject: subjectFiles, run: checkFiles},
-	{name: "steps", subject: subjectSagas, run: unlessOutdated(checkSteps)},
-	{name: "missed events", subject: subjectSagas, run: unlessOutdated(checkMissed), maxAge: time.Minute},
-	{name: "held events", subject: subjectSagas, run: unlessOutdated(checkHeld)},
+	{name: "steps", subject: subjectSagas, run: checkSteps},
+	{name: "missed events", subject: subjectSagas, run: checkMissed, maxAge: time.Minute},
+	{name: "held events", subject: subjectSagas, run: checkHeld},
 	{name: "retention", subject: subjectSagas, run: describeRetention, maxAge: time.Minute},
 }
 

@@ -15,6 +15,9 @@ const EventsHeld inspect.Code = "events.held"
 
 // checkHeld reports the held events of each source, even if it has been removed since.
 func checkHeld(ctx context.Context, p *probe) error {
+	if err := p.outdated(); err != nil {
+		return err
+	}
 	counts, err := sagastore.CountHeld(ctx, p.Pool)
 	if err != nil {
 		return err

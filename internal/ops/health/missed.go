@@ -21,6 +21,9 @@ const maxMissedExamples = 5
 
 // checkMissed reports the events that a destination was meant to receive, in the order in which to replay them.
 func checkMissed(ctx context.Context, p *probe) error {
+	if err := p.outdated(); err != nil {
+		return err
+	}
 	missed, err := p.Store.Inbox.MissedEvents(ctx, maxMissedExamples)
 	for _, m := range missed {
 		p.report(missedFinding(m, missed))

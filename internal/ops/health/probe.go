@@ -48,7 +48,7 @@ type round struct {
 	pingKafka func() error
 	lag       func() (Snapshot, error)
 	rejection func() (*inspect.Finding, error)
-	admitted  func() error // the result of [dbidentity.CheckAdmitted]
+	outdated  func() error
 	coverage  func() ([]audit.Coverage, error)
 	work      func() (inspect.Work, error)
 
@@ -62,9 +62,16 @@ func newRound(ctx context.Context, c *Checker) *round {
 	r.pingKafka = sync.OnceValue(func() error { return r.ping(ctx) })
 	r.lag = once(ctx, r.readLag)
 	r.rejection = once(ctx, r.readStoppage)
-	r.admitted = sync.OnceValue(func() error { return r.checkAdmitted(ctx) })
+	r.outdated = sync.OnceValue(func() error { return r.checkOutdated(ctx) })
 	r.coverage = once(ctx, func(ctx context.Context) ([]audit.Coverage, error) { return audit.ReadCoverage(ctx, r.Pool) })
-	r.work = once(ctx, func(ctx context.Context) (inspect.Work, error) { return c.readWork(ctx, r.StatusConfig) })
+	readWork := once(ctx, func(ctx context.Context) (inspect.Work, error) { return c.readWork(ctx, r.StatusConfig) })
+	r.work = func() (inspect.Work, error) {
+		work, err := readWork() // first, because the next call may wait for another probe's comparison with Kafka
+		if outdated := r.outdated(); outdated != nil {
+			return inspect.Work{}, outdated
+		}
+		return work, err
+	}
 	if err := pgsession.ReadUnlessLocked(ctx, r.DSN, r.load); err != nil {
 		failure := DatabaseFinding(err)
 		r.failure = &failure
@@ -78,12 +85,6 @@ func once[T any](ctx context.Context, read func(context.Context) (T, error)) fun
 		defer cancel()
 		return read(ctx)
 	})
-}
-
-func (r *round) checkAdmitted(ctx context.Context) error {
-	ctx, cancel := context.WithTimeout(ctx, checkTimeout)
-	defer cancel()
-	return dbidentity.CheckAdmitted(ctx, r.Pool, r.Namespace)
 }
 
 var errNoTables = errors.New("Ebb's tables are missing") //nolint:staticcheck // Ebb is a name

@@ -7,19 +7,19 @@ import (
 	"github.com/ebbline/ebb/internal/store/dbidentity"
 )
 
-// unlessOutdated skips a check of orders while the database may be a restored one. Its advice could be about a refund that has
-// been made since the backup.
-func unlessOutdated(run func(context.Context, *probe) error) func(context.Context, *probe) error {
-	return func(ctx context.Context, p *probe) error {
-		err := p.admitted()
-		if errors.Is(err, dbidentity.ErrNotAdmitted) {
-			return skip(err.Error())
-		}
-		if err != nil {
-			return err
-		}
-		return run(ctx, p)
+// checkOutdated returns an error that skips a check if the orders may be those of a backup. Advice about them could repeat
+// a refund that has been made since.
+func (r *round) checkOutdated(ctx context.Context) error {
+	if r.isDatabaseStopped() {
+		return skip(dbidentity.ErrNotAdmitted.Error())
 	}
+	ctx, cancel := context.WithTimeout(ctx, checkTimeout)
+	defer cancel()
+	err := dbidentity.CheckAdmitted(ctx, r.Pool, r.Namespace)
+	if errors.Is(err, dbidentity.ErrNotAdmitted) {
+		return skip(err.Error())
+	}
+	return err
 }
 
 // checkSteps reports why aggregates are blocked, in the words of `ebb why`.

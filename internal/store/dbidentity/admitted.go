@@ -13,11 +13,9 @@ import (
 // ErrNotAdmitted means that a database may show orders as they were at the time of a backup.
 var ErrNotAdmitted = errors.New("the orders in this database may be out of date")
 
-// CheckAdmitted returns an error that wraps [ErrNotAdmitted] unless a service or a recovery has admitted this server instance. Every
-// restore makes a new instance, so this check needs no Kafka. The price is that it cannot tell a restore from a restart, until a
-// service has compared the database with Kafka.
-//
-// It accepts a database that was never used. It also accepts a standby, which no service can admit, and on which nothing can be changed.
+// CheckAdmitted returns an error that wraps [ErrNotAdmitted] unless a service or a recovery has admitted this server instance,
+// or the database was never used. Restoring a dump, a base backup or a snapshot makes a new instance, so this check needs no
+// Kafka. The price is that it cannot tell a snapshot from a restart, until a service has compared the database with Kafka.
 func CheckAdmitted(ctx context.Context, db pgsession.Database, ns names.Namespace) error {
 	id, err := ReadIdentity(ctx, db)
 	if err != nil {
@@ -30,8 +28,8 @@ func CheckAdmitted(ctx context.Context, db pgsession.Database, ns names.Namespac
 		return fmt.Errorf("%w, because a recovery has not finished", ErrNotAdmitted)
 	}
 	server, err := ReadServer(ctx, db)
-	if errors.Is(err, cdc.ErrStandby) {
-		return nil
+	if errors.Is(err, cdc.ErrStandby) { // as is a point-in-time restore until it is promoted
+		return fmt.Errorf("%w, because its server is a standby and not the primary", ErrNotAdmitted)
 	}
 	if err != nil {
 		return err

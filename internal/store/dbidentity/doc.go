@@ -24,6 +24,8 @@
 //	   ▼                         ▼
 //	service stops            service stops
 //
+// A command does not wait for a checker. Before it shows or changes orders, it asks [CheckAdmitted].
+//
 // # Addresses
 //
 // Nothing inside a promoted copy or a disk snapshot tells it from a successor, but a successor is
