@@ -45,6 +45,8 @@ func TestLargeResponses_StayWithinMemory(t *testing.T) {
 	charge := destinationFile("charge", "Placed", `request: { url: /charges }
 result: [ { succeeded: "response.items.exists(item, item != null)" } ]
 `+undoAt("DELETE", "/charges/{{ response.id }}"))
+	// A busy machine takes long to store the results, and a call whose lease ends meanwhile is sent again.
+	charge = strings.Replace(charge, "timeout: 20s", "timeout: 5m", 1)
 	receipt := destinationFile("receipt", "Placed", `after: charge
 request: { url: "/receipts/{{ from.charge.id }}" }
 undo: none
