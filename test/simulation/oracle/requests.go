@@ -27,9 +27,21 @@ func (o *Order) checkRequest(r Request) *Violation {
 	)
 }
 
+// isOwedAgain reports whether an undone event may have been reopened before a moment.
+//
+// The undos of an order cover a call that has no undo and would leave a debt, such as the refund of a return. Once an operator
+// gives one of them up, that event is like one that has arrived after the cancel. See docs/reference/states.md.
+func (o *Order) isOwedAgain(e *Event, m Moment) bool {
+	isLastingDebt := func(d story.Destination) bool { return d.OnRejected == "park" && !d.HasUndo() }
+	givesUpEarlierUndo := func(a Action) bool {
+		return a.Action == "skip" && a.Undo && a.Taken.Before(m) && o.Event(a.Event).Version < e.Version
+	}
+	return slices.ContainsFunc(o.Project.Receivers(e.Type), isLastingDebt) && slices.ContainsFunc(o.Actions, givesUpEarlierUndo)
+}
+
 func (o *Order) checkNotTooLate(r Request) *Violation {
 	e := o.Event(r.Event)
-	if e.Undoing.Before(r.Sent) {
+	if e.Undoing.Before(r.Sent) && !o.isOwedAgain(e, r.Sent) {
 		return o.Violation("T4/call-of-undone-event", "the %s was sent after its event was undone", r.Call)
 	}
 	create := o.createOf(e)
