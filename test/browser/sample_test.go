@@ -3,6 +3,7 @@
 package browser
 
 import (
+	"fmt"
 	"regexp"
 	"slices"
 	"testing"
@@ -201,7 +202,13 @@ func TestPages_WorkWithoutJavaScript(t *testing.T) {
 	b.click("#cancel")
 	b.fill("#confirm [name=reason]", "customer request")
 	b.click("#start")
-	b.waitText("h1 .pill", "Undone")
+	b.waitGone("#start")
+	// While an undo is open, the page has a form with fields, so it does not reload by itself.
+	testkit.Eventually(t, func() (bool, string) {
+		b.open("/aggregates/order/" + id)
+		status := b.texts("h1 .pill")
+		return slices.Contains(status, "Undone"), fmt.Sprint("the status is ", status)
+	})
 }
 
 func TestPages_KeyboardNavigation(t *testing.T) {
