@@ -35,7 +35,7 @@ func MarkOf(t sagastore.StepView) wording.Mark {
 		return wording.MarkNotSent
 	case t.State == saga.Rejected:
 		return wording.MarkRejected
-	case t.State == saga.Waiting && t.Doubt == saga.HistoryInDoubt:
+	case t.State == saga.Waiting && t.InDoubt():
 		return wording.MarkWaiting
 	case t.State == saga.Skipped, t.InDoubt():
 		return wording.MarkSkipped
