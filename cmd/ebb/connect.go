@@ -218,7 +218,7 @@ func (e *env) openOperatorSession(w connFlags) (*service.Session, error) {
 func checkOrders(ctx context.Context, env process.Env) error {
 	err := dbidentity.CheckAdmitted(ctx, env.Pool, env.Namespace)
 	if errors.Is(err, dbidentity.ErrNotAdmitted) {
-		return fmt.Errorf("%w; start Ebb if it is stopped, and run `ebb status` to see whether it needs a recovery", err)
+		return fmt.Errorf("%w; `ebb status` says what to do", err)
 	}
 	return err
 }

@@ -15,7 +15,7 @@ func TestRestoredDatabase_GivesNoAdviceAboutOrders(t *testing.T) {
 	const advice = "ebb saga retry"
 	c := newRefusedVoidFixture(t)
 	status := func() string {
-		_, stdout, _ := ebb(t, "status", "--all", "--dsn", c.dsn)
+		_, stdout, _ := ebb(t, "status", "--dsn", c.dsn)
 		return stdout
 	}
 	require.Contains(t, status(), advice)
@@ -25,7 +25,7 @@ func TestRestoredDatabase_GivesNoAdviceAboutOrders(t *testing.T) {
 		VALUES (gen_random_uuid(), 'that of the lost server', 1, '', gen_random_uuid(), now())`)
 	require.NotContains(t, status(), advice)
 	require.NotContains(t, status(), "1 needs action")
-	require.Contains(t, status(), "may be out of date")
+	require.Contains(t, status(), "No orders are shown: the orders in this database may be out of date")
 	code, stdout, stderr := ebb(t, "why", "order/1", "--dsn", c.dsn)
 	require.Equal(t, exitRejected, code)
 	require.Empty(t, stdout)

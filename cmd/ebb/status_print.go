@@ -30,6 +30,9 @@ func (p statusPrinter) print(w io.Writer, s health.Status) {
 	if summary.Detail != "" {
 		fmt.Fprintln(w, escape(summary.Detail))
 	}
+	if s.Withheld != "" {
+		fmt.Fprintf(w, "No orders are shown: %s.\n", s.Withheld)
+	}
 	for _, section := range health.Sections(s.Findings) {
 		var lines []string
 		for _, f := range section.Findings {
@@ -193,7 +196,7 @@ func pipelineLines(s health.Status) []string {
 		lines = append(lines, describeIndicator(i, s.CheckedAt))
 	}
 	stats := s.Sagas
-	if stats.Since.IsZero() { // they could not be read, which is a finding
+	if stats.Since.IsZero() { // they are withheld, or a finding says why they could not be read
 		return lines
 	}
 	open := "Unfinished events: " + wording.Number(stats.Open)

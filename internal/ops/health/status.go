@@ -3,6 +3,7 @@ package health
 import (
 	"cmp"
 	"context"
+	"errors"
 	"slices"
 	"strings"
 	"time"
@@ -34,6 +35,8 @@ type Status struct {
 	Indicators []Indicator     `json:"-"`
 	Sources    []Source        `json:"-"` // sorted by name
 	Backlog    inspect.Backlog `json:"-"`
+	// Withheld is a clause that says why the status has nothing about orders, or "". In JSON, the skipped checks say that.
+	Withheld string `json:"-"`
 }
 
 // Component is a part of the pipeline that carries events to the destinations.
@@ -100,6 +103,9 @@ func (r *round) status() Status {
 		s.Destinations = work.Destinations
 		s.Sagas = work.Sagas
 		s.Notes = work.Notes
+	}
+	if skipped, ok := errors.AsType[*skipError](r.outdated()); ok {
+		s.Withheld = skipped.reason
 	}
 	s.Indicators = r.indicators(all)
 	s.Sources = r.sourceStates(s)

@@ -42,7 +42,7 @@ func CheckAdmitted(ctx context.Context, db pgsession.Database, ns names.Namespac
 		return err
 	}
 	if isNew {
-		return fmt.Errorf("%w, because its server has restarted, and no service has yet ruled out a restore", ErrNotAdmitted)
+		return fmt.Errorf("%w, because its server has restarted, and Ebb has to run before it can rule out a restore", ErrNotAdmitted)
 	}
 	return nil
 }
