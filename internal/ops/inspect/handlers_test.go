@@ -141,6 +141,22 @@ func TestHandlerErrors_AreGroupedOnlyByCode(t *testing.T) {
 	require.Equal(t, "pay rejected the request", in.sagas("b")[0].Headline.Clause())
 }
 
+func TestHandlerErrors_AreQuotedWhilePausedUnlessRedacted(t *testing.T) {
+	t.Parallel()
+	in := newIncident(t)
+	const file = "{ destination: pay, on: [placed, changed], handler: go, on_rejected: park, %s }"
+	in.Apply(flowtest.Files{"consumers/pay.yaml": fmt.Sprintf(file, "timeout: 5s")})
+	in.write("a", "placed")
+	result := in.handlerOutage(gocall.Call{}, func() error { return consumers.Unavailable(errors.New("no route for card 4242")) })
+	in.finishCall(result)
+	require.NoError(t, in.Store.Operator.Pause(t.Context(), "pay", 0, by))
+	require.Contains(t, in.report(), "before the pause, requests failed with “no route for card 4242”")
+
+	in.Apply(flowtest.Files{"consumers/pay.yaml": fmt.Sprintf(file, "redact: { body: [$.card] }")})
+	require.Contains(t, in.report(), "before the pause")
+	require.NotContains(t, in.report(), "4242")
+}
+
 func TestHandlerErrors_StartAHoldWhateverTheirMessages(t *testing.T) {
 	t.Parallel()
 	in := newIncident(t)

@@ -62,11 +62,16 @@ const lookupErrorSQL = `CASE WHEN (t.state = 'RESOLVING' OR t.looking_up) AND t.
 ) END`
 
 // commonErrorsSQL lists the errors of the steps that wait for a destination, and those of their lookups, most common first.
-const commonErrorsSQL = `SELECT e.name FROM ` + attemptedSteps + `, LATERAL (VALUES
-	(CASE WHEN failure_code <> '' OR failure_status <> 0 THEN ` + errorSQL + ` END),
-	(` + lookupErrorSQL + `)
-) e (name)
-WHERE destination = @destination AND e.name IS NOT NULL GROUP BY 1 ORDER BY count(*) DESC, 1 LIMIT 10`
+// A handler's message may differ for every order, so it quotes one as an example.
+const commonErrorsSQL = `SELECT coalesce(min(e.detail) FILTER (WHERE ` + isQuotableSQL + `), e.name)
+FROM ` + attemptedSteps + `, LATERAL (VALUES
+	(CASE WHEN failure_code <> '' OR failure_status <> 0 THEN ` + errorSQL + ` END, t.failure_name),
+	(` + lookupErrorSQL + `, t.reason_arg)
+) e (name, detail)
+WHERE destination = @destination AND e.name IS NOT NULL GROUP BY e.name ORDER BY count(*) DESC, 1 LIMIT 10`
+
+// isQuotableSQL is the condition that e.detail is a handler's message, which no later redact rule withholds.
+const isQuotableSQL = `starts_with(e.detail, '` + apierror.OpeningQuote + `') AND (` + predatesRedactionSQL + `) IS NOT TRUE`
 
 // addErrorsBeforePause adds the errors of a paused destination's steps to its finding. They have no findings of their
 // own, because Ebb is not retrying them. It does nothing for other findings.
