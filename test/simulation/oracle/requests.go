@@ -29,14 +29,16 @@ func (o *Order) checkRequest(r Request) *Violation {
 
 // isOwedAgain reports whether an undone event may have been reopened before a moment.
 //
-// The undos of an order cover a call that has no undo and would leave a debt, such as the refund of a return. Once an operator
-// gives one of them up, that event is like one that has arrived after the cancel. See docs/reference/states.md.
+// The undos of an order cover a call that has no undo and would leave a debt, such as the refund of a return. They do not if
+// an operator's skip leaves an earlier call in effect. The event is then like one that has arrived after the cancel.
+// See docs/reference/states.md.
 func (o *Order) isOwedAgain(e *Event, m Moment) bool {
 	isLastingDebt := func(d story.Destination) bool { return d.OnRejected == "park" && !d.HasUndo() }
-	givesUpEarlierUndo := func(a Action) bool {
-		return a.Action == "skip" && a.Undo && a.Taken.Before(m) && o.Event(a.Event).Version < e.Version
+	mayLeaveEffect := func(a Action) bool {
+		isEarlierSkip := a.Action == "skip" && a.Taken.Before(m) && o.Event(a.Event).Version <= e.Version && a.Event != e.Number
+		return isEarlierSkip && o.firstSent(o.call(o.Event(a.Event), a.At)) != 0
 	}
-	return slices.ContainsFunc(o.Project.Receivers(e.Type), isLastingDebt) && slices.ContainsFunc(o.Actions, givesUpEarlierUndo)
+	return slices.ContainsFunc(o.Project.Receivers(e.Type), isLastingDebt) && slices.ContainsFunc(o.Actions, mayLeaveEffect)
 }
 
 func (o *Order) checkNotTooLate(r Request) *Violation {
