@@ -95,10 +95,24 @@ func (o *Order) hasFalseCondition(c story.Call) bool {
 		if o.Event(from.Event).Shown.Kind == "extra_create" && from.Event != c.Event && !o.firstSent(from).Before(e.Written) {
 			return false // nothing waits for an extra create until an operator sends it
 		}
+		if o.wasPlacedAgainBetween(o.Event(from.Event), e) {
+			return false
+		}
 		wasKnown := o.Confirmed[from].Before(e.Finished) && !o.took(from, "skip") && !o.file(from).IsNotice()
 		return o.isInEffect(from) && wasKnown && !o.wasReversed(from)
 	}
 	return d.AsksForResponse() && !slices.ContainsFunc(o.prerequisites(e, d.From), hadResponse)
+}
+
+// wasPlacedAgainBetween reports whether a cancel and then an extra create lie between two events.
+//
+// The shop has written the later event for a new order, which has none of the earlier one's responses. Ebb may have tested
+// its conditions that way, before it parked the create. See docs/limits.md.
+func (o *Order) wasPlacedAgainBetween(earlier, later *Event) bool {
+	return slices.ContainsFunc(o.Events, func(create *Event) bool {
+		isBetween := func(cancel *Event) bool { return earlier.Version < cancel.Version && cancel.Version < create.Version }
+		return create.Shown.Kind == "extra_create" && create.Version < later.Version && slices.ContainsFunc(o.cancels(), isBetween)
+	})
 }
 
 // checkPublished checks that the service has heard what the operator sees.
