@@ -224,7 +224,7 @@ chart-test: build ## Test the Helm chart of a new project; requires Helm, but no
 .PHONY: kubernetes-test
 kubernetes-test: export EBB_TEST_BINARY ?= $(CURDIR)/bin/ebb
 kubernetes-test: build $(if $(EBB_TEST_IMAGE),,image) ## Follow the Kubernetes guide on a cluster; see test/kubernetes/doc.go
-	$(GO) test -tags kubernetes $(GO_TEST_FLAGS) -v $(KUBERNETES_TEST_FLAGS) ./test/kubernetes
+	$(GO) test -tags kubernetes $(GO_TEST_FLAGS) -v -timeout 90m $(KUBERNETES_TEST_FLAGS) ./test/kubernetes
 
 ##@ Measure
 
