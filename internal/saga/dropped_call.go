@@ -42,10 +42,14 @@ func (s *Saga) hasDroppedDebt() bool {
 	return s.Kind == Change && isUndoneWithLifecycle && !s.OutlivesCreate && slices.ContainsFunc(s.Steps, (*Step).isDroppedDebt)
 }
 
-// MayReviveCall reports whether a saga that is being compensated has dropped an owed call. Any
-// transition may then park that call, so all sagas must be loaded.
+// MayReviveCall reports whether the next transition may park a dropped call, so that all sagas must
+// be loaded. That is so while a saga that is being compensated has dropped an owed call, or has an
+// unfinished call, whose result may drop one or leave an effect.
 func (a *Aggregate) MayReviveCall() bool {
-	return slices.ContainsFunc(a.Sagas, func(s *Saga) bool { return s.State.BeingCompensated() && s.hasDroppedDebt() })
+	isUnfinishedCall := func(t *Step) bool { return t.Dir == Do && !t.State.Terminal() }
+	return slices.ContainsFunc(a.Sagas, func(s *Saga) bool {
+		return s.State.BeingCompensated() && (s.hasDroppedDebt() || slices.ContainsFunc(s.Steps, isUnfinishedCall))
+	})
 }
 
 // isLastingDebt reports whether t is a call that is owed once it is due, and that no compensation

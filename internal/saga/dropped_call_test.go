@@ -71,6 +71,38 @@ func TestDroppedCall_StaysDroppedIfAnUndoCoversIt(t *testing.T) {
 	o.run(wording.PartlyUndone, "undo card")
 }
 
+// A payback that cannot be aborted delays no undo. Its result still decides whether the customer is owed money.
+func TestDroppedCall_WasPendingAtTheCancel(t *testing.T) {
+	t.Parallel()
+	for outcome, want := range map[Outcome]wording.Status{
+		OutcomeSucceeded: wording.PartlyUndone,
+		OutcomeRejected:  wording.NeedsAction,
+	} {
+		t.Run(outcome.String(), func(t *testing.T) {
+			t.Parallel()
+			o := newShopOrder(t)
+			first := o.write(Create, 1, "card", "seat")
+			o.run(wording.Completed, "do card", "do seat")
+			returned := o.write(Change, 2, "payback")
+			epoch, err := o.Claim(o.env, returned.ID, "payback", Do, "worker", o.env.Now)
+			require.NoError(t, err)
+			pending := Result{Outcome: OutcomePending, Callback: true, Abort: AbortUndoLater}
+			require.NoError(t, o.Record(o.env, returned.ID, "payback", Do, epoch, pending))
+
+			cancelByService(o, first)
+			o.startNext()
+			o.answer(first, "seat", Undo, OutcomeRejected)
+			require.NoError(t, o.StopUndo(o.env, first.ID, "seat", "used"))
+			require.True(t, returned.Step("payback", Do).Pending())
+
+			delivery, err := o.Deliver(o.env, returned.ID, "payback", Do, Result{Outcome: outcome, UndoMode: UndoNone})
+			require.NoError(t, err)
+			require.Equal(t, DeliveryApplied, delivery)
+			o.run(want)
+		})
+	}
+}
+
 func TestDroppedCall_OperatorHasTheLastWord(t *testing.T) {
 	t.Parallel()
 	o, first, returned := dropPayback(t, cancelByService)
