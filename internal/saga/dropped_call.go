@@ -6,9 +6,9 @@ import "slices"
 // is owed, because the undos cover it. For example, the refund of a whole charge includes that of a
 // returned item.
 //
-// If an operator then leaves the charge in effect, nothing covers the return. Its saga therefore
-// runs again, and its dropped calls park like those of an event that arrives after the cancel. This
-// happens once to each saga, so an operator who compensates it again has the last word.
+// If the charge has no undo, or an operator leaves it in effect, nothing covers the return. Its saga
+// therefore runs again, and its dropped calls park like those of an event that arrives after the
+// cancel. This happens once to each saga, so an operator who compensates it again has the last word.
 
 // reviveDroppedCalls parks the dropped calls of each compensated saga that may still owe one.
 func (a *Aggregate) reviveDroppedCalls(env Env) (changed bool) {
@@ -112,9 +112,21 @@ func (a *Aggregate) followsRemainingEffect(s *Saga, t *Step) bool {
 			if left.EffectRemains && s.mayBuildOn(t, e, left) {
 				return true
 			}
+			// Most orders have some call without an undo, such as a fraud check or an email. Such a
+			// call counts only if t names it.
+			if left.mayStayWithoutUndo() && slices.ContainsFunc(s.EarlierDependencies(t), left.isNamed) {
+				return true
+			}
 		}
 	}
 	return false
+}
+
+// mayStayWithoutUndo reports whether t is a finished call that has no undo, and has or may have
+// taken effect.
+func (t *Step) mayStayWithoutUndo() bool {
+	hasSucceeded := t.State == Succeeded && t.UndoMode == UndoNone
+	return t.Dir == Do && (hasSucceeded || t.ResultUnknown())
 }
 
 // mayBuildOn reports whether step t of s runs after step earlier of e, directly or through the plan

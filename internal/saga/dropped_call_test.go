@@ -103,6 +103,22 @@ func TestDroppedCall_WasPendingAtTheCancel(t *testing.T) {
 	}
 }
 
+func TestDroppedCall_ParksOnlyIfItNamesACallWithoutUndo(t *testing.T) {
+	t.Parallel()
+	o := newShopOrder(t)
+	first := o.write(Create, 1, "card", "debit")
+	o.run(wording.Completed, "do card", "do debit")
+	covered := o.write(Change, 2, "payback")
+	uncovered := o.write(Change, 3, "credit")
+
+	o.Cancel(o.env, CancelLimit(4), "canceled")
+	o.run(wording.NeedsAction, "undo card")
+	require.Equal(t, Compensated, first.State)
+	require.Equal(t, Compensated, covered.State)
+	require.NoError(t, o.RetryAndPark(o.env, uncovered.ID, "credit", Do))
+	o.run(wording.Undone, "do credit")
+}
+
 func TestDroppedCall_OperatorHasTheLastWord(t *testing.T) {
 	t.Parallel()
 	o, first, returned := dropPayback(t, cancelByService)

@@ -241,6 +241,7 @@ func TestLifecycle_RevivesDroppedDebt(t *testing.T) {
 		"compensated again":   returned([]int{refund}, resolutions(1), compensations(1)),
 		"beside another call": returned([]int{label, refund}, resolutions(1), retries(1)),
 		"an operator cancels": returned([]int{refund}, operatorCancels, compensations(1), resolutions(1), retries(1)),
+		"no undo covers it":   returned([]int{refund}, undoNone(authorize), faults(2), compensations(1), retries(1)),
 		"pending at a cancel": returned([]int{refund}, abortable, undoLater, faults(1), resolutions(1), retries(1)),
 	})
 }

@@ -84,18 +84,34 @@ func (w *world) checkDroppedDebts(s *saga.Saga) {
 	}
 }
 
-// mayOweDespiteUndo reports whether s has an owed call without an undo, and an operator has skipped a step of an earlier event.
+// mayOweDespiteUndo reports whether s has an owed call without an undo, and an earlier event may have left an effect. Either
+// an operator has skipped one of its steps, or it has made a call without an undo that s runs after.
 func (w *world) mayOweDespiteUndo(s *saga.Saga) bool {
 	e := eventIndex(s)
 	if !s.OutlivesCreate || !w.hasLastingDebt(e) {
 		return false
 	}
 	for earlier := range e {
-		if slices.ContainsFunc(w.b.plans[earlier], func(d int) bool { return w.skippedByOperator(earlier, d) }) {
-			return true
+		for _, d := range w.b.plans[earlier] {
+			mayStay := w.undoMode(earlier, d) == saga.UndoNone && w.mayHaveSucceeded(earlier, d)
+			if w.skippedByOperator(earlier, d) || mayStay && w.hasDebtAfter(e, d) {
+				return true
+			}
 		}
 	}
 	return false
+}
+
+func (w *world) mayHaveSucceeded(e, d int) bool {
+	t := w.step(e, d, do)
+	return t != nil && (t.State == saga.Succeeded || t.ResultUnknown())
+}
+
+// hasDebtAfter reports whether a call of event e parks rejections, and names an earlier event's call to basis.
+func (w *world) hasDebtAfter(e, basis int) bool {
+	return slices.ContainsFunc(w.b.plans[e], func(d int) bool {
+		return w.rules[d].ParkRejections && slices.Contains(w.earlierNames(e, d), basis)
+	})
 }
 
 // hasLastingDebt reports whether event e has a call that parks rejections and has no undo.

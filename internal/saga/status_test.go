@@ -27,6 +27,8 @@ var shopRules = map[string]*Rules{
 	"customs": {Conditional: true, Lookup: true},
 	"export":  {After: []string{"customs"}},
 	"payback": {After: []string{"card"}, ParkRejections: true, UndoNone: true},
+	"debit":   {UndoNone: true},
+	"credit":  {After: []string{"debit"}, ParkRejections: true, UndoNone: true},
 	"refund":  {After: []string{"fee"}, ParkRejections: true},
 }
 

@@ -30,15 +30,32 @@ func (o *Order) checkRequest(r Request) *Violation {
 // isOwedAgain reports whether an undone event may have been reopened before a moment.
 //
 // The undos of an order cover a call that has no undo and would leave a debt, such as the refund of a return. They do not if
-// an operator's skip leaves an earlier call in effect. The event is then like one that has arrived after the cancel.
-// See docs/reference/states.md.
+// it names an earlier call that has no undo either, or if an operator's skip leaves an earlier call in effect. The event is
+// then like one that has arrived after the cancel. See docs/reference/states.md.
 func (o *Order) isOwedAgain(e *Event, m Moment) bool {
-	isLastingDebt := func(d story.Destination) bool { return d.OnRejected == "park" && !d.HasUndo() }
 	mayLeaveEffect := func(a Action) bool {
 		isEarlierSkip := a.Action == "skip" && a.Taken.Before(m) && o.Event(a.Event).Version <= e.Version && a.Event != e.Number
 		return isEarlierSkip && o.firstSent(o.call(o.Event(a.Event), a.At)) != 0
 	}
-	return slices.ContainsFunc(o.Project.Receivers(e.Type), isLastingDebt) && slices.ContainsFunc(o.Actions, mayLeaveEffect)
+	for _, d := range o.Project.Receivers(e.Type) {
+		isLastingDebt := d.OnRejected == "park" && !d.HasUndo()
+		if isLastingDebt && (slices.ContainsFunc(o.Actions, mayLeaveEffect) || o.namesCallWithoutUndo(e, d)) {
+			return true
+		}
+	}
+	return false
+}
+
+// namesCallWithoutUndo reports whether the call of e to d depends on a call without an undo that an earlier event has sent.
+func (o *Order) namesCallWithoutUndo(e *Event, d story.Destination) bool {
+	for _, name := range d.Dependencies() {
+		basis := o.Project.Destination(name)
+		hasSentBasis := func(x *Event) bool { return x != e && x.Version <= e.Version && o.firstSent(o.call(x, name)) != 0 }
+		if !basis.HasUndo() && !basis.Receives(e.Type) && slices.ContainsFunc(o.Events, hasSentBasis) {
+			return true
+		}
+	}
+	return false
 }
 
 func (o *Order) checkNotTooLate(r Request) *Violation {
