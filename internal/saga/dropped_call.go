@@ -169,6 +169,8 @@ func (s *Saga) revive(env Env) {
 			if s.isNeededForRequiredCall(t) {
 				t.parkWithoutCreate()
 			}
+		case t.ResultUnknown() && s.needsResult(t): // only the compensation could do without it
+			t.park(ReasonUnresolved, t.Reason)
 		case t.Dir == Do && !t.unblocksDependents(): // it was undone by key, and would keep the saga from completing
 			t.moveTo(Skipped)
 		}

@@ -119,6 +119,24 @@ func TestDroppedCall_ParksOnlyIfItNamesACallWithoutUndo(t *testing.T) {
 	o.run(wording.Undone, "do credit")
 }
 
+func TestDroppedCall_AsksAgainAboutACallInDoubt(t *testing.T) {
+	t.Parallel()
+	o := newShopOrder(t)
+	o.write(Create, 1, "debit")
+	o.run(wording.Completed, "do debit")
+	returned := o.write(Change, 2, "restock", "credit")
+	o.answer(returned, "restock", Do, OutcomeUnknown)
+
+	o.Cancel(o.env, CancelLimit(3), "canceled")
+	o.run(wording.NeedsAction)
+	require.NoError(t, o.RetryAndPark(o.env, returned.ID, "credit", Do))
+	o.run(wording.NeedsAction, "do credit")
+	require.True(t, returned.Step("restock", Do).InDoubt())
+
+	require.NoError(t, o.ResolveHappened(o.env, returned.ID, "restock", Do, UndoNone))
+	o.run(wording.Undone)
+}
+
 func TestDroppedCall_OperatorHasTheLastWord(t *testing.T) {
 	t.Parallel()
 	o, first, returned := dropPayback(t, cancelByService)

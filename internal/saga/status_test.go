@@ -28,6 +28,7 @@ var shopRules = map[string]*Rules{
 	"export":  {After: []string{"customs"}},
 	"payback": {After: []string{"card"}, ParkRejections: true, UndoNone: true},
 	"debit":   {UndoNone: true},
+	"restock": {UndoNone: true},
 	"credit":  {After: []string{"debit"}, ParkRejections: true, UndoNone: true},
 	"refund":  {After: []string{"fee"}, ParkRejections: true},
 }
