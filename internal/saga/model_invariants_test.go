@@ -1,6 +1,8 @@
 package saga_test
 
 import (
+	"slices"
+
 	"github.com/ebbline/ebb/internal/saga"
 )
 
@@ -372,7 +374,7 @@ func (w *world) checkScope(stands func(*saga.Saga) bool) {
 			w.violate("e%d is %s, its create was compensated", eventIndex(s)+1, s.State)
 		case !compensatedCreate && (s.State.BeingCompensated() || s.State == saga.Compensated) &&
 			!w.cancels(s) && !w.compensated[eventIndex(s)] && !w.rejected(s) && !w.followsOperatorCompensation(s) &&
-			!w.followsRejectedCreate(s) && !s.CanceledByOperator:
+			!w.followsRejectedCreate(s) && !w.hasOverruledPivot(s) && !s.CanceledByOperator:
 			w.violate("e%d is %s for no reason", eventIndex(s)+1, s.State)
 		}
 		w.checkPivotRan(s)
@@ -384,6 +386,14 @@ func (w *world) checkScope(stands func(*saga.Saga) bool) {
 
 func (w *world) cancels(s *saga.Saga) bool {
 	return w.canceled && s.Version < w.b.cancel && s.Kind != saga.Canceling
+}
+
+// hasOverruledPivot reports whether s ran a pivot after the cancel, which an operator has then applied.
+func (w *world) hasOverruledPivot(s *saga.Saga) bool {
+	hasRun := func(t *saga.Step) bool {
+		return t.Dir == saga.Do && t.Rules.Pivot && (t.Epoch > 0 || t.State == saga.Succeeded || t.State == saga.Skipped)
+	}
+	return s.CancelLimit != 0 && slices.Contains(w.compensated[:eventIndex(s)], true) && slices.ContainsFunc(s.Steps, hasRun)
 }
 
 // rejected reports whether s has a rejection or timeout that triggers compensation.
@@ -436,8 +446,8 @@ func (w *world) isRedone(s *saga.Saga, d int) bool {
 }
 
 // canProgress reports whether an open saga can make progress (G9): it requires attention, has a
-// step that is due, calling or expected, or waits for a saga that is alive. A running saga may wait
-// for an earlier saga, and a compensating saga for any other that is being compensated.
+// step that is due, calling or expected, or waits for a saga that is alive. A running or reopened saga
+// may wait for an earlier saga, and a compensating saga for any other that is being compensated.
 func (w *world) canProgress(s *saga.Saga, seen uint8) bool {
 	if s.Attention != "" || s.State == saga.Failing {
 		return true
@@ -453,7 +463,7 @@ func (w *world) canProgress(s *saga.Saga, seen uint8) bool {
 		if seen>>eventIndex(x)&1 != 0 {
 			continue
 		}
-		isBlocked := s.State == saga.Running && x.Version < s.Version && w.blocks(x, s)
+		isBlocked := isForward(s) && x.Version < s.Version && w.blocks(x, s)
 		if isBlocked || s.State == saga.Compensating && x.State.BeingCompensated() || w.awaitsLostCall(s, x) {
 			if w.canProgress(x, seen) {
 				return true

@@ -64,7 +64,7 @@ func (w *world) whyUntimely(e, d, dir int) string {
 	if !isForward(s) {
 		return "although its saga is being compensated"
 	}
-	if w.cancels(s) && !w.hasReasonToOutlastCancel() {
+	if w.cancels(s) && !w.hasReasonToOutlastCancel() && !w.mayOweDespiteUndo(s) {
 		return "after its cancel"
 	}
 	for _, name := range t.Rules.After {

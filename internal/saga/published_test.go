@@ -116,7 +116,8 @@ func (w *world) checkForward(m action) {
 			w.violate("e%d is past its pivot, and %q compensates it", e+1, m)
 		}
 		byOperator := m.kind == actCompensate || m.kind == actDeclined
-		if w.onHold && was.state == saga.Running && s.Cause != "" && !byOperator {
+		hasOwnCause := s.Cause != "" && !s.FailedWithCreate // its create may have been rejected before the hold
+		if w.onHold && was.state == saga.Running && hasOwnCause && !byOperator {
 			w.violate("e%d is compensated on hold", e+1)
 		}
 		if m.kind == actCompensate && int(m.e) == e && was.rejected && !was.held && !w.b.operatorCancels && s.Canceled() {
@@ -162,6 +163,10 @@ func (w *world) checkPublished(s *saga.Saga, e int, sent *publishedKinds) {
 	becameCreate := was.extra && s.Kind == saga.Create
 	if was.state == saga.Completed && s.State == saga.Completed && (hasNewResult || becameCreate) {
 		completed++ // republished
+	}
+	isGivenUp := func(t *saga.Step) bool { return t.GivenUp }
+	if was.state == saga.Completed && s.State == saga.Failing && slices.ContainsFunc(s.Steps, isGivenUp) {
+		completed = min(sent[saga.SagaCompleted], 1) // giving up a pivot is published before the cancel that waited for it
 	}
 	if sent[saga.SagaKept] > 0 && sent[saga.SagaCompleted] > completed && s.State == saga.Completed {
 		completed++ // republished
