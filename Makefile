@@ -59,8 +59,10 @@ build: ## Build bin/ebb
 	$(GO) build $(VCS) -o bin/ebb ./cmd/ebb
 
 # Without -count=1, Go reuses the results of the packages that an edit cannot affect.
+# The property tests get a fixed seed, so that only an edit can make them fail. The other targets draw fresh ones.
 .PHONY: test
 test: GO_TEST_FLAGS = -vet=off -timeout 45m
+test: export RAPID_SEED ?= 1
 test: export EBB_TEST_BINARY ?= $(CURDIR)/bin/ebb
 test: build ## Run the unit, PostgreSQL and smoke tests
 	@$(TESTS) -short $(TEST_FLAGS) $(PACKAGES)
@@ -100,8 +102,8 @@ compose-down: ## Stop the stack and keep its data
 ##@ Test the engine
 
 .PHONY: model
-model: ## Explore every state of the saga model; `make test` stops at a limit
-	GOGC=400 $(GO) test $(GO_TEST_FLAGS) -timeout 3h ./internal/saga
+model: ## Explore every state of the saga model, and play random histories of 20,000 larger worlds
+	GOGC=400 $(GO) test $(GO_TEST_FLAGS) -timeout 3h ./internal/saga -rapid.checks 20000
 
 SIMULATE_FLAGS ?= -seeds 30 -reach
 
