@@ -2,13 +2,16 @@ package saga
 
 import "slices"
 
-// Undoing a lifecycle drops the unsent calls of its later events. That is safe even for a call that
-// is owed, because the undos cover it. For example, the refund of a whole charge includes that of a
-// returned item.
+// Undoing a lifecycle drops the unsent calls of its later events. That is safe for a debt only if an
+// undo covers it. For example, the refund of a whole charge includes that of a returned item.
 //
-// If the charge has no undo, or an operator leaves it in effect, nothing covers the return. Its saga
-// therefore runs again, and its dropped calls park like those of an event that arrives after the
-// cancel. This happens once to each saga, so an operator who compensates it again has the last word.
+// Ebb cannot see which call moves money, so it goes by a debt's basis: the calls of earlier events
+// that it runs after, directly or through others. A debt is covered if it has a basis, and none of
+// those calls stays in effect. A call stays if it has no undo, or an operator leaves it in effect.
+//
+// The saga of an uncovered debt runs again, and its dropped calls park like those of an event that
+// arrives after the cancel. This happens once to each saga, so an operator who compensates it again
+// has the last word.
 
 // reviveDroppedCalls parks the dropped calls of each compensated saga that may still owe one.
 func (a *Aggregate) reviveDroppedCalls(env Env) (changed bool) {
@@ -21,35 +24,31 @@ func (a *Aggregate) reviveDroppedCalls(env Env) (changed bool) {
 	return changed
 }
 
-// uncoveredCalls returns the dropped calls of s that may be owed, because an effect remains.
+// uncoveredCalls returns the dropped calls of s that may be owed, because no undo covers them.
 func (a *Aggregate) uncoveredCalls(s *Saga) []*Step {
 	// Only an operator's own decision undoes a pivot event.
-	if !s.hasDroppedDebt() || a.Policy.IsPivotEvent(s) {
+	if !s.HasDroppedDebt() || a.Policy.IsPivotEvent(s) {
 		return nil
 	}
 	var calls []*Step
 	for _, t := range s.Steps {
-		if t.isDroppedDebt() && a.followsRemainingEffect(s, t) {
+		if t.isDroppedDebt() && !a.isCovered(s, t) {
 			calls = append(calls, t)
 		}
 	}
 	return calls
 }
 
-// hasDroppedDebt reports whether s is a change that has lost an owed call along with its lifecycle.
-func (s *Saga) hasDroppedDebt() bool {
+// HasDroppedDebt reports whether s is a change that has lost an owed call along with its lifecycle.
+func (s *Saga) HasDroppedDebt() bool {
 	isUndoneWithLifecycle := s.hasCancel() || s.FailedWithCreate
 	return s.Kind == Change && isUndoneWithLifecycle && !s.OutlivesCreate && slices.ContainsFunc(s.Steps, (*Step).isDroppedDebt)
 }
 
-// MayReviveCall reports whether the next transition may park a dropped call, so that all sagas must
-// be loaded. That is so while a saga that is being compensated has dropped an owed call, or has an
-// unfinished call, whose result may drop one or leave an effect.
+// MayReviveCall reports whether a saga that is being compensated has dropped an owed call. Any
+// transition may then park that call, so all sagas must be loaded.
 func (a *Aggregate) MayReviveCall() bool {
-	isUnfinishedCall := func(t *Step) bool { return t.Dir == Do && !t.State.Terminal() }
-	return slices.ContainsFunc(a.Sagas, func(s *Saga) bool {
-		return s.State.BeingCompensated() && (s.hasDroppedDebt() || slices.ContainsFunc(s.Steps, isUnfinishedCall))
-	})
+	return slices.ContainsFunc(a.Sagas, func(s *Saga) bool { return s.State.BeingCompensated() && s.HasDroppedDebt() })
 }
 
 // isLastingDebt reports whether t is a call that is owed once it is due, and that no compensation
@@ -92,10 +91,12 @@ func (a *Aggregate) CoveringUndos(s *Saga, t *Step) []string {
 	if !t.isParkedWithoutCreate() || !t.isLastingDebt() || t.isPivot() || a.Policy.IsPivotEvent(s) {
 		return nil
 	}
+	basis := a.basisOf(s, t)
 	var destinations []string
 	for _, e := range a.undoneEventsBefore(s) {
 		for _, undo := range e.Steps {
-			if undo.Dir == Undo && undo.State != Skipped && s.mayBuildOn(t, e, undo) {
+			mayCover := len(basis) == 0 || slices.ContainsFunc(basis, undo.isNamed)
+			if undo.Dir == Undo && undo.State != Skipped && mayCover {
 				destinations = append(destinations, undo.Dest)
 			}
 		}
@@ -104,47 +105,60 @@ func (a *Aggregate) CoveringUndos(s *Saga, t *Step) []string {
 	return slices.Compact(destinations)
 }
 
-// followsRemainingEffect reports whether the compensation of an earlier event has left an effect
-// that step t of s may build on.
-func (a *Aggregate) followsRemainingEffect(s *Saga, t *Step) bool {
+// isCovered reports whether step t of s has a basis, of which no call stays in effect.
+func (a *Aggregate) isCovered(s *Saga, t *Step) bool {
+	basis := a.basisOf(s, t)
 	for _, e := range a.undoneEventsBefore(s) {
-		for _, left := range e.Steps {
-			if left.EffectRemains && s.mayBuildOn(t, e, left) {
-				return true
-			}
-			// Most orders have some call without an undo, such as a fraud check or an email. Such a
-			// call counts only if t names it.
-			if left.mayStayWithoutUndo() && slices.ContainsFunc(s.EarlierDependencies(t), left.isNamed) {
-				return true
+		for _, earlier := range e.Steps {
+			mayStay := earlier.EffectRemains || earlier.MayStayWithoutUndo()
+			if mayStay && slices.ContainsFunc(basis, earlier.isNamed) {
+				return false
 			}
 		}
 	}
-	return false
+	return len(basis) > 0
 }
 
-// mayStayWithoutUndo reports whether t is a finished call that has no undo, and has or may have
+// MayStayWithoutUndo reports whether t is a finished call that has no undo, and has or may have
 // taken effect.
-func (t *Step) mayStayWithoutUndo() bool {
+func (t *Step) MayStayWithoutUndo() bool {
 	hasSucceeded := t.State == Succeeded && t.UndoMode == UndoNone
 	return t.Dir == Do && (hasSucceeded || t.ResultUnknown())
 }
 
-// mayBuildOn reports whether step t of s runs after step earlier of e, directly or through the plan
-// of e. A step that names no call of an earlier event may build on any of them.
-func (s *Saga) mayBuildOn(t *Step, e *Saga, earlier *Step) bool {
-	names := s.EarlierDependencies(t)
-	if len(names) == 0 || s.runsAfter(t, earlier) {
-		return true
+// basisOf returns the destinations of earlier events that step t of s runs after, directly or
+// through other calls.
+func (a *Aggregate) basisOf(s *Saga, t *Step) []string {
+	var basis []string
+	add := func(names []string) {
+		for _, name := range names {
+			if !slices.Contains(basis, name) {
+				basis = append(basis, name)
+			}
+		}
 	}
-	return slices.ContainsFunc(e.Steps, func(between *Step) bool {
-		return slices.ContainsFunc(names, between.isNamed) && e.runsAfter(between, earlier)
-	})
+	for _, own := range s.Steps {
+		if own == t || s.runsAfter(t, own) {
+			add(s.EarlierDependencies(own))
+		}
+	}
+	undone := a.undoneEventsBefore(s)
+	for i := 0; i < len(basis); i++ {
+		for _, e := range undone {
+			for _, earlier := range e.Steps {
+				if earlier.isNamed(basis[i]) {
+					add(earlier.Rules.After)
+				}
+			}
+		}
+	}
+	return basis
 }
 
 // owesDespiteCancel reports whether s has outlived its create, and has a debt that no undo covers.
 // A cancel spares such a saga, because it would drop the call again.
 func (a *Aggregate) owesDespiteCancel(s *Saga) bool {
-	isUncovered := func(t *Step) bool { return t.isLastingDebt() && a.followsRemainingEffect(s, t) }
+	isUncovered := func(t *Step) bool { return t.isLastingDebt() && !a.isCovered(s, t) }
 	return s.OutlivesCreate && !a.Policy.IsPivotEvent(s) && slices.ContainsFunc(s.Steps, isUncovered)
 }
 
@@ -170,7 +184,8 @@ func (s *Saga) revive(env Env) {
 				t.parkWithoutCreate()
 			}
 		case t.ResultUnknown() && s.needsResult(t): // only the compensation could do without it
-			t.park(ReasonUnresolved, t.Reason)
+			t.Resolution = ""
+			t.park(ReasonUnresolved, "in doubt: it may have taken effect before its event was undone")
 		case t.Dir == Do && !t.unblocksDependents(): // it was undone by key, and would keep the saga from completing
 			t.moveTo(Skipped)
 		}
@@ -182,15 +197,13 @@ func (s *Saga) revive(env Env) {
 func (a *Aggregate) callsUncoveredSince(old *Aggregate) []Consequence {
 	var uncovered []Consequence
 	for _, was := range old.Sagas {
-		if !was.hasDroppedDebt() {
-			continue
-		}
 		s := a.Find(was.ID)
 		known := old.uncoveredCalls(was)
 		waiting := a.uncoveredCalls(s)
-		for _, dropped := range was.Steps {
-			t := s.Step(dropped.Dest, dropped.Dir)
-			if !slices.Contains(known, dropped) && (t.isParkedWithoutCreate() || slices.Contains(waiting, t)) {
+		for _, oldStep := range was.Steps {
+			t := s.Step(oldStep.Dest, oldStep.Dir)
+			isRevived := !was.isForward() && t.isParkedWithoutCreate()
+			if !slices.Contains(known, oldStep) && (isRevived || slices.Contains(waiting, t)) {
 				uncovered = append(uncovered, Consequence{Kind: CallMayBeOwed, Saga: s.ID, Dest: t.Dest})
 			}
 		}

@@ -1,6 +1,7 @@
 package saga
 
 import (
+	"slices"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -71,18 +72,15 @@ func TestDroppedCall_StaysDroppedIfAnUndoCoversIt(t *testing.T) {
 	o.run(wording.PartlyUndone, "undo card")
 }
 
-// A payback that cannot be aborted delays no undo. Its result still decides whether the customer is owed money.
-func TestDroppedCall_WasPendingAtTheCancel(t *testing.T) {
+// The refund of the card pays what is left, so it has to know whether the payback has succeeded.
+func TestDroppedCall_PendingDebtDelaysTheUndoOfItsBasis(t *testing.T) {
 	t.Parallel()
-	for outcome, want := range map[Outcome]wording.Status{
-		OutcomeSucceeded: wording.PartlyUndone,
-		OutcomeRejected:  wording.NeedsAction,
-	} {
+	for _, outcome := range []Outcome{OutcomeSucceeded, OutcomeRejected} {
 		t.Run(outcome.String(), func(t *testing.T) {
 			t.Parallel()
 			o := newShopOrder(t)
-			first := o.write(Create, 1, "card", "seat")
-			o.run(wording.Completed, "do card", "do seat")
+			first := o.write(Create, 1, "card")
+			o.run(wording.Completed, "do card")
 			returned := o.write(Change, 2, "payback")
 			epoch, err := o.Claim(o.env, returned.ID, "payback", Do, "worker", o.env.Now)
 			require.NoError(t, err)
@@ -90,33 +88,53 @@ func TestDroppedCall_WasPendingAtTheCancel(t *testing.T) {
 			require.NoError(t, o.Record(o.env, returned.ID, "payback", Do, epoch, pending))
 
 			cancelByService(o, first)
-			o.startNext()
-			o.answer(first, "seat", Undo, OutcomeRejected)
-			require.NoError(t, o.StopUndo(o.env, first.ID, "seat", "used"))
-			require.True(t, returned.Step("payback", Do).Pending())
-
-			delivery, err := o.Deliver(o.env, returned.ID, "payback", Do, Result{Outcome: outcome, UndoMode: UndoNone})
+			o.run(wording.Waiting)
+			_, err = o.Deliver(o.env, returned.ID, "payback", Do, Result{Outcome: outcome, UndoMode: UndoNone})
 			require.NoError(t, err)
-			require.Equal(t, DeliveryApplied, delivery)
-			o.run(want)
+			o.run(wording.Undone, "undo card")
 		})
 	}
 }
 
-func TestDroppedCall_ParksOnlyIfItNamesACallWithoutUndo(t *testing.T) {
+func TestDroppedCall_ParksUnlessItsWholeBasisIsUndone(t *testing.T) {
 	t.Parallel()
-	o := newShopOrder(t)
-	first := o.write(Create, 1, "card", "debit")
-	o.run(wording.Completed, "do card", "do debit")
-	covered := o.write(Change, 2, "payback")
-	uncovered := o.write(Change, 3, "credit")
+	for name, c := range map[string]struct {
+		earlier  [][]string
+		returned []string // the last call is the debt
+		parks    bool
+	}{
+		"its basis is undone":            {[][]string{{"card", "debit"}}, []string{"payback"}, false},
+		"its basis has no undo":          {[][]string{{"debit"}}, []string{"credit"}, true},
+		"it has no basis":                {[][]string{{"card"}}, []string{"void"}, true},
+		"through a call of its event":    {[][]string{{"debit"}}, []string{"parcel", "repay"}, true},
+		"through a call of the create":   {[][]string{{"debit", "parcel"}}, []string{"repay"}, true},
+		"through an event between them":  {[][]string{{"debit"}, {"parcel"}}, []string{"repay"}, true},
+		"that call was not in the order": {[][]string{{"parcel"}}, []string{"repay"}, false},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			o := newShopOrder(t)
+			succeedAll := func() {
+				for s, step := o.startNext(); step != nil; s, step = o.startNext() {
+					o.answer(s, step.Dest, step.Dir, OutcomeSucceeded)
+				}
+			}
+			first := o.write(Create, 1, c.earlier[0]...)
+			for _, dests := range c.earlier[1:] {
+				o.write(Change, 2, dests...)
+			}
+			succeedAll()
+			returned := o.write(Change, 3, c.returned...)
+			debt := c.returned[len(c.returned)-1]
 
-	o.Cancel(o.env, CancelLimit(4), "canceled")
-	o.run(wording.NeedsAction, "undo card")
-	require.Equal(t, Compensated, first.State)
-	require.Equal(t, Compensated, covered.State)
-	require.NoError(t, o.RetryAndPark(o.env, uncovered.ID, "credit", Do))
-	o.run(wording.Undone, "do credit")
+			impact, err := o.ApplyWithImpact(o.env, func() error { return o.CancelByOperator(o.env, first.ID, "asked") })
+			require.NoError(t, err)
+			succeedAll()
+			isAnnounced := slices.Contains(impact.Consequences, Consequence{Kind: CallMayBeOwed, Saga: returned.ID, Dest: debt})
+			require.Equal(t, c.parks, isAnnounced)
+			require.Equal(t, c.parks, returned.Step(debt, Do).isParkedWithoutCreate())
+		})
+	}
 }
 
 func TestDroppedCall_AsksAgainAboutACallInDoubt(t *testing.T) {

@@ -217,7 +217,7 @@ func (w *world) encodeStore(out []byte) []byte {
 				bit(s.PivotCancelLimit != 0, 6)|bit(s.OutlivesCreate, 7),
 			bit(s.Cause != "", 0)|bit(s.LostUntil != 0, 1)|bit(s.Kind == saga.ExtraCreate, 2)|bit(s.TimedOut, 3)|bit(s.Kind == saga.Repeat, 4)|
 				bit(s.LostUntil == overdue, 5)|bit(s.CanceledByOperator, 6)|bit(s.PivotCancelByOperator, 7),
-			bit(s.FailedWithCreate && w.hasLastingDebt(e), 0)) // no rule reads it for other sagas
+			bit(s.FailedWithCreate && slices.ContainsFunc(w.b.plans[e], w.isLastingDebt), 0)) // no rule reads it for other sagas
 		for _, d := range w.b.plans[e] {
 			for dir := range directions {
 				out = w.encodeStep(out, stepOf(s, d, dir))

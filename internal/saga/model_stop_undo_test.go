@@ -64,8 +64,8 @@ func (w *world) checkLaterAttempt(e, d, dir int) {
 	}
 }
 
-// checkDroppedDebts checks that a finished order has not lost an owed call without an undo, if the API keeps an effect that
-// the call builds on. Only an operator who has been asked about the call may drop it.
+// checkDroppedDebts checks that a finished order has lost an owed call without an undo only if that call builds on earlier
+// ones, and the API keeps none of their effects. Otherwise, only an operator who has been asked about the call may drop it.
 func (w *world) checkDroppedDebts(s *saga.Saga) {
 	e := eventIndex(s)
 	hasOwnCause := w.rejected(s) || w.compensated[e]
@@ -73,10 +73,13 @@ func (w *world) checkDroppedDebts(s *saga.Saga) {
 		return
 	}
 	for _, d := range w.b.plans[e] {
-		if !w.rules[d].ParkRejections || !w.rules[d].UndoNone || w.isLive(e, d) || stepOf(s, d, do).State == saga.Skipped {
+		if !w.isLastingDebt(d) || w.isLive(e, d) || stepOf(s, d, do).State == saga.Skipped {
 			continue
 		}
-		for _, basis := range w.earlierNames(e, d) {
+		if len(w.basisOf(e, d)) == 0 {
+			w.violate("T2: %s is dropped, although it builds on no call whose undo could cover it", undoUnit{e, d})
+		}
+		for _, basis := range w.basisOf(e, d) {
 			if w.latestLive(e, basis) >= 0 {
 				w.violate("T2: %s is dropped, although %s stays in effect", undoUnit{e, d}, destName(basis))
 			}
@@ -84,37 +87,49 @@ func (w *world) checkDroppedDebts(s *saga.Saga) {
 	}
 }
 
-// mayOweDespiteUndo reports whether s has an owed call without an undo, and an earlier event may have left an effect. Either
-// an operator has skipped one of its steps, or it has made a call without an undo that s runs after.
+// basisOf returns the destinations outside the plan of event e that its call to d runs after, directly or through others.
+func (w *world) basisOf(e, d int) []int {
+	basis := w.earlierNames(e, d)
+	first, _ := w.lifecycleOf(e)
+	for _, name := range w.rules[d].After {
+		between := destIndex(name)
+		for x := first; x <= e; x++ {
+			if w.step(x, between, do) != nil {
+				basis = append(basis, w.basisOf(e, between)...)
+				break
+			}
+		}
+	}
+	return basis
+}
+
+// mayOweDespiteUndo reports whether s has an owed call without an undo, which the undos of earlier events may not cover.
 func (w *world) mayOweDespiteUndo(s *saga.Saga) bool {
 	e := eventIndex(s)
-	if !s.OutlivesCreate || !w.hasLastingDebt(e) {
-		return false
+	mayBeUncovered := func(d int) bool {
+		return w.isLastingDebt(d) && (len(w.basisOf(e, d)) == 0 || w.mayFollowKeptEffect(e, d))
 	}
-	for earlier := range e {
-		for _, d := range w.b.plans[earlier] {
-			mayStay := w.undoMode(earlier, d) == saga.UndoNone && w.mayHaveSucceeded(earlier, d)
-			if w.skippedByOperator(earlier, d) || mayStay && w.hasDebtAfter(e, d) {
+	return s.OutlivesCreate && slices.ContainsFunc(w.b.plans[e], mayBeUncovered)
+}
+
+// mayFollowKeptEffect reports whether destination d runs after one whose call for an event before e may stay in effect,
+// because it has no undo or an operator has skipped a step.
+func (w *world) mayFollowKeptEffect(e, d int) bool {
+	for _, name := range w.rules[d].After {
+		basis := destIndex(name)
+		for earlier := range e {
+			t := w.step(earlier, basis, do)
+			mayHaveSucceeded := t != nil && (t.State == saga.Succeeded || t.ResultUnknown())
+			if w.skippedByOperator(earlier, basis) || mayHaveSucceeded && w.undoMode(earlier, basis) == saga.UndoNone {
 				return true
 			}
+		}
+		if w.mayFollowKeptEffect(e, basis) {
+			return true
 		}
 	}
 	return false
 }
 
-func (w *world) mayHaveSucceeded(e, d int) bool {
-	t := w.step(e, d, do)
-	return t != nil && (t.State == saga.Succeeded || t.ResultUnknown())
-}
-
-// hasDebtAfter reports whether a call of event e parks rejections, and names an earlier event's call to basis.
-func (w *world) hasDebtAfter(e, basis int) bool {
-	return slices.ContainsFunc(w.b.plans[e], func(d int) bool {
-		return w.rules[d].ParkRejections && slices.Contains(w.earlierNames(e, d), basis)
-	})
-}
-
-// hasLastingDebt reports whether event e has a call that parks rejections and has no undo.
-func (w *world) hasLastingDebt(e int) bool {
-	return slices.ContainsFunc(w.b.plans[e], func(d int) bool { return w.rules[d].ParkRejections && w.rules[d].UndoNone })
-}
+// isLastingDebt reports whether destination d parks rejections and has no undo.
+func (w *world) isLastingDebt(d int) bool { return w.rules[d].ParkRejections && w.rules[d].UndoNone }

@@ -93,7 +93,10 @@ func (w *world) abortAt(d int) saga.Abort {
 
 // undoesLater reports whether the compensation of s proceeds without the result of step t, which may be nil.
 func undoesLater(s *saga.Saga, t *saga.Step) bool {
-	return t != nil && t.Dir == saga.Do && s.State.BeingCompensated() && t.Pending() && t.Abort == saga.AbortUndoLater && t.Seq == 0
+	if t == nil || t.Rules.ParkRejections && t.Rules.UndoNone {
+		return false
+	}
+	return t.Dir == saga.Do && s.State.BeingCompensated() && t.Pending() && t.Abort == saga.AbortUndoLater && t.Seq == 0
 }
 
 // isUndoing reports whether s is being compensated, and has a call or an undo to finish before later events.

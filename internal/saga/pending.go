@@ -203,8 +203,12 @@ func (t *Step) awaitResult(env Env) {
 // UndoesLater reports whether compensation proceeds without the result of pending step t, because
 // its request cannot be aborted. The step blocks no undo and no later event. It stays pending, and
 // is undone if it succeeds.
+//
+// Compensation does wait for a debt that has no undo. The refund of a charge pays what is left, so
+// it depends on whether the refund of a return has succeeded.
 func (s *Saga) UndoesLater(t *Step) bool {
-	return t.Abort == AbortUndoLater && s.State.BeingCompensated() && t.Dir == Do && t.Pending() && !t.IsResent()
+	mayGoOn := t.Abort == AbortUndoLater && !t.isLastingDebt()
+	return mayGoOn && s.State.BeingCompensated() && t.Dir == Do && t.Pending() && !t.IsResent()
 }
 
 // blocksLaterEvents reports whether the saga is being compensated, and has more left to do than to

@@ -164,9 +164,9 @@ func (w *world) checkPublished(s *saga.Saga, e int, sent *publishedKinds) {
 	if was.state == saga.Completed && s.State == saga.Completed && (hasNewResult || becameCreate) {
 		completed++ // republished
 	}
-	isGivenUp := func(t *saga.Step) bool { return t.GivenUp }
-	if was.state == saga.Completed && s.State == saga.Failing && slices.ContainsFunc(s.Steps, isGivenUp) {
-		completed = min(sent[saga.SagaCompleted], 1) // giving up a pivot is published before the cancel that waited for it
+	givenUp := slices.DeleteFunc(slices.Clone(s.Steps), func(t *saga.Step) bool { return !t.GivenUp })
+	if was.state == saga.Completed && s.State == saga.Failing && len(givenUp) > was.givenUp {
+		completed++ // giving up a call is published before the cancel that waited for it
 	}
 	if sent[saga.SagaKept] > 0 && sent[saga.SagaCompleted] > completed && s.State == saga.Completed {
 		completed++ // republished

@@ -29,6 +29,8 @@ var shopRules = map[string]*Rules{
 	"payback": {After: []string{"card"}, ParkRejections: true, UndoNone: true},
 	"debit":   {UndoNone: true},
 	"restock": {UndoNone: true},
+	"parcel":  {After: []string{"debit"}},
+	"repay":   {After: []string{"parcel"}, ParkRejections: true, UndoNone: true},
 	"credit":  {After: []string{"debit"}, ParkRejections: true, UndoNone: true},
 	"refund":  {After: []string{"fee"}, ParkRejections: true},
 }

@@ -62,7 +62,7 @@ func (p *planner) addLaterEvents(ctx context.Context, cancels []sagastore.Releas
 				continue
 			}
 			described[s.ID] = true
-			effect := describeLaterEvent(s, isUndone(after.Find(s.ID)), cancel.Impact.Work)
+			effect := describeLaterEvent(s, isUndone(after.Find(s.ID)), cancel.Impact)
 			p.addLaterEvent(s.EventType, effect, p.aggregates[cancel.Saga])
 		}
 	}
@@ -108,8 +108,9 @@ func (p *planner) addLaterEvent(eventType, effect string, key sagastore.Key) {
 }
 
 // describeLaterEvent says what a cancel does to the calls of s. undone reports whether the cancel covers s,
-// and work is that of the cancel.
-func describeLaterEvent(s *saga.Saga, undone bool, work []saga.Work) string {
+// and impact is that of the cancel.
+func describeLaterEvent(s *saga.Saga, undone bool, impact saga.Impact) string {
+	work := impact.Work
 	var clauses []string
 	for _, t := range s.Steps {
 		madeNoCall := t.State.Terminal() && t.State != saga.Succeeded
@@ -123,6 +124,8 @@ func describeLaterEvent(s *saga.Saga, undone bool, work []saga.Work) string {
 			fate = "stays in effect"
 		case !undone:
 			fate = "is not dropped"
+		case slices.Contains(impact.Consequences, saga.Consequence{Kind: saga.CallMayBeOwed, Saga: s.ID, Dest: t.Dest}):
+			fate = "may still be owed, and is left to you"
 		case at >= 0 && work[at].Manual != "":
 			fate = "is left to you"
 		case at >= 0 && t.State == saga.Succeeded:

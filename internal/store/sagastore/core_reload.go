@@ -2,26 +2,23 @@ package sagastore
 
 import (
 	"errors"
+	"slices"
 
 	"github.com/ebbline/ebb/internal/saga"
 )
 
-// incompleteLoadError means that a transaction rejected a create without having loaded the sagas
-// that follow it, which the rejection compensates too. Nothing was written.
+// incompleteLoadError means that the transitions have turned out to need sagas that were not loaded. Nothing was written.
 type incompleteLoadError struct{ missing []loadScope }
 
-func (*incompleteLoadError) Error() string { return "a create was rejected without its later sagas" }
+func (*incompleteLoadError) Error() string { return "a transition needs the rest of its aggregate" }
 
 // checkLoad returns an *incompleteLoadError if the transitions needed sagas that were not loaded.
 func (u *unitOfWork) checkLoad() error {
 	var missing []loadScope
 	for k, from := range u.loadedFrom {
 		l := u.aggs[k]
-		for _, s := range l.agg.Sagas {
-			was, _ := l.snapshot(s.ID)
-			if s.Kind == saga.Create && from != wholeHistory && (s.Cause != "" && was.head.Cause == "" || s.TimedOut && !was.head.TimedOut) {
-				missing = append(missing, loadScope{key: k, from: wholeHistory})
-			}
+		if from != wholeHistory && slices.ContainsFunc(l.agg.Sagas, l.needsWholeHistory) {
+			missing = append(missing, loadScope{key: k, from: wholeHistory})
 		}
 	}
 	if missing == nil {
@@ -30,8 +27,32 @@ func (u *unitOfWork) checkLoad() error {
 	return &incompleteLoadError{missing}
 }
 
+// needsWholeHistory reports whether s has changed in a way that may affect, or depend on, any other saga of its aggregate.
+func (l *loaded) needsWholeHistory(s *saga.Saga) bool {
+	was, _ := l.snapshot(s.ID)
+
+	// A create that is rejected or times out is undone with its lifecycle.
+	hasFailed := s.Cause != "" && was.head.Cause == "" || s.TimedOut && !was.head.TimedOut
+	if s.Kind == saga.Create && hasFailed {
+		return true
+	}
+
+	// Whether a dropped debt parks depends on the calls of earlier events.
+	if s.HasDroppedDebt() && was.head.State != saga.Compensated {
+		return true
+	}
+
+	// A call that ends during compensation, and has no undo, may uncover the dropped debt of a later event.
+	if !was.head.State.BeingCompensated() {
+		return false
+	}
+	return slices.ContainsFunc(was.steps, func(old saga.Step) bool {
+		return !old.State.Terminal() && s.Step(old.Dest, old.Dir).MayStayWithoutUndo()
+	})
+}
+
 // reloading runs a transaction, and repeats it with additional scopes while its load is incomplete.
-// Rejections are rare, so this costs less than loading the whole queue for each attempt of a create.
+// That is rare, so this costs less than loading the whole queue for each attempt of a create.
 func reloading(run func(additional []loadScope) error) error {
 	var additional []loadScope
 	for {

@@ -198,7 +198,7 @@ func fullScopes(owners map[saga.ID]Key) []loadScope {
 }
 
 // transact locks and loads the aggregates, calls decide, and writes the changes. It rolls back if
-// decide returns an error. If decide rejects a create, it may be called again in a new transaction.
+// decide returns an error. If decide needs more sagas than were loaded, it is called again in a new transaction.
 func (c *core) transact(ctx context.Context, name string, needs []loadScope, decide func(u *unitOfWork) error) error {
 	return reloading(func(additional []loadScope) error {
 		return c.transactOnce(ctx, name, slices.Concat(needs, additional), decide)

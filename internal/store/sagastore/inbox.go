@@ -145,7 +145,11 @@ type Poll struct {
 // order and advances the offsets past its records (G2). It is idempotent (G11).
 func (in *Inbox) Ingest(ctx context.Context, polls ...Poll) ([]IngestResult, error) {
 	for races := 0; ; {
-		got, err := in.ingest(ctx, polls)
+		var got []IngestResult
+		err := reloading(func(additional []loadScope) (err error) {
+			got, err = in.ingest(ctx, polls, additional)
+			return err
+		})
 		if lostIDRace(err) && races < maxIDRaces {
 			races++
 			continue // the next attempt sees the other event
@@ -171,7 +175,7 @@ type ingestion struct {
 }
 
 // ingest makes one attempt to store polls. It leaves them unchanged, so that Ingest can try again.
-func (in *Inbox) ingest(ctx context.Context, polls []Poll) ([]IngestResult, error) {
+func (in *Inbox) ingest(ctx context.Context, polls []Poll, additional []loadScope) ([]IngestResult, error) {
 	announced, err := in.announce(ctx)
 	if err != nil {
 		return nil, fmt.Errorf("ingest: %w", err)
@@ -193,7 +197,7 @@ func (in *Inbox) ingest(ctx context.Context, polls []Poll) ([]IngestResult, erro
 		attempt.polls = append(attempt.polls, p)
 	}
 
-	u, err := in.beginIngestion(ctx, conn, attempt)
+	u, err := in.beginIngestion(ctx, conn, attempt, additional)
 	if err != nil {
 		return nil, fmt.Errorf("ingest: %w", err)
 	}
@@ -209,10 +213,10 @@ func (in *Inbox) ingest(ctx context.Context, polls []Poll) ([]IngestResult, erro
 	return results, nil
 }
 
-// beginIngestion starts a transaction, and locks and loads what the records' roles require, in one
-// round trip. It fills attempt.prior.
-func (in *Inbox) beginIngestion(ctx context.Context, conn *pgxpool.Conn, attempt *ingestion) (*unitOfWork, error) {
-	var needs []loadScope
+// beginIngestion starts a transaction, and locks and loads what the records' roles require, along with
+// any additional scopes, in one round trip. It fills attempt.prior.
+func (in *Inbox) beginIngestion(ctx context.Context, conn *pgxpool.Conn, attempt *ingestion, additional []loadScope) (*unitOfWork, error) {
+	needs := slices.Clone(additional)
 	var starting, mayBePrior []*Event
 	var canceled []Key
 	for _, p := range attempt.polls {

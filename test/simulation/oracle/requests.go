@@ -30,28 +30,46 @@ func (o *Order) checkRequest(r Request) *Violation {
 // isOwedAgain reports whether an undone event may have been reopened before a moment.
 //
 // The undos of an order cover a call that has no undo and would leave a debt, such as the refund of a return. They do not if
-// it names an earlier call that has no undo either, or if an operator's skip leaves an earlier call in effect. The event is
-// then like one that has arrived after the cancel. See docs/reference/states.md.
+// it runs after no call of an earlier event, or after one that may stay in effect. The event is then like one that has
+// arrived after the cancel. See docs/reference/states.md.
 func (o *Order) isOwedAgain(e *Event, m Moment) bool {
-	mayLeaveEffect := func(a Action) bool {
-		isEarlierSkip := a.Action == "skip" && a.Taken.Before(m) && o.Event(a.Event).Version <= e.Version && a.Event != e.Number
-		return isEarlierSkip && o.firstSent(o.call(o.Event(a.Event), a.At)) != 0
-	}
 	for _, d := range o.Project.Receivers(e.Type) {
-		isLastingDebt := d.OnRejected == "park" && !d.HasUndo()
-		if isLastingDebt && (slices.ContainsFunc(o.Actions, mayLeaveEffect) || o.namesCallWithoutUndo(e, d)) {
+		if d.OnRejected != "park" || d.HasUndo() {
+			continue
+		}
+		upstream := o.upstreamOf(d)
+		isOfEarlierEvent := func(u story.Destination) bool { return !u.Receives(e.Type) }
+		mayStay := func(u story.Destination) bool { return o.mayStayBefore(e, u, m) }
+		if !slices.ContainsFunc(upstream, isOfEarlierEvent) || slices.ContainsFunc(upstream, mayStay) {
 			return true
 		}
 	}
 	return false
 }
 
-// namesCallWithoutUndo reports whether the call of e to d depends on a call without an undo that an earlier event has sent.
-func (o *Order) namesCallWithoutUndo(e *Event, d story.Destination) bool {
+// upstreamOf returns the destinations that d runs after, directly or through others.
+func (o *Order) upstreamOf(d story.Destination) []story.Destination {
+	var upstream []story.Destination
 	for _, name := range d.Dependencies() {
-		basis := o.Project.Destination(name)
-		hasSentBasis := func(x *Event) bool { return x != e && x.Version <= e.Version && o.firstSent(o.call(x, name)) != 0 }
-		if !basis.HasUndo() && !basis.Receives(e.Type) && slices.ContainsFunc(o.Events, hasSentBasis) {
+		dependency := *o.Project.Destination(name)
+		upstream = append(upstream, dependency)
+		upstream = append(upstream, o.upstreamOf(dependency)...)
+	}
+	return upstream
+}
+
+// mayStayBefore reports whether an event before e has a call to d that may stay in effect as of a moment, because it has no
+// undo or an operator has skipped a step.
+func (o *Order) mayStayBefore(e *Event, d story.Destination, m Moment) bool {
+	for _, earlier := range o.Events {
+		if earlier == e || earlier.Version > e.Version {
+			continue
+		}
+		c := o.call(earlier, d.Name)
+		isTaken := func(a Action) bool { return a.Event == earlier.Number && a.At == d.Name && a.Taken.Before(m) }
+		wasMade := o.firstSent(c).Before(m) || slices.ContainsFunc(o.Actions, isTaken)
+		wasSkipped := o.took(c, "skip") || o.took(c.Opposite(), "skip")
+		if wasMade && (!d.HasUndo() || wasSkipped) {
 			return true
 		}
 	}

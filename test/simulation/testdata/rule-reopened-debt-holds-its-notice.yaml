@@ -3,7 +3,7 @@ seed: 3644600976
 source: {unique_by: {edited: $.ref, returned: once, shipped: $.ref}}
 destinations:
   - {name: alpha, events: [placed]}
-  - {name: beta, events: [shipped]}
+  - {name: beta, events: [shipped], after: alpha}
   - {name: gamma, events: [shipped], after: beta, on_rejected: park, undo: none}
   - {name: delta, events: [shipped], on_rejected: ignore, undo: none}
 moves:
