@@ -24,8 +24,8 @@ type Aggregate struct {
 	//   - all creates, if one is open, compensated or being ingested, or CancelLimit is set
 	//   - for a transition that rejects a create or times it out, all sagas, because it undoes the
 	//     lifecycle
-	//   - for a transition that drops a debt, or ends a call without an undo during compensation,
-	//     all sagas; see dropped_call.go
+	//   - for a transition that drops a debt, lets a saga outlive its create, or ends a call without
+	//     an undo during compensation, all sagas; see dropped_call.go
 	//   - for Ingest, the latest saga that has been sent to the destination under each of its
 	//     names, which may supersede the event
 	//   - for Ingest of a create, all sagas, because any of them may have left an effect

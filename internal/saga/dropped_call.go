@@ -5,9 +5,10 @@ import "slices"
 // Undoing a lifecycle drops the unsent calls of its later events. That is safe for a debt only if an
 // undo covers it. For example, the refund of a whole charge includes that of a returned item.
 //
-// Ebb cannot see which call moves money, so it goes by a debt's basis: the calls of earlier events
-// that it runs after, directly or through others. A debt is covered if it has a basis, and none of
-// those calls stays in effect. A call stays if it has no undo, or an operator leaves it in effect.
+// Ebb cannot see which call moves money, so it goes by a debt's basis: the required calls of earlier
+// events that it runs after, directly or through others. A debt is covered if it has a basis, and
+// none of those calls stays in effect. A fraud check before the charge therefore uncovers it too,
+// because that looks the same as a charge that has no undo.
 //
 // The saga of an uncovered debt runs again, and its dropped calls park like those of an event that
 // arrives after the cancel. This happens once to each saga, so an operator who compensates it again
@@ -65,23 +66,20 @@ func (t *Step) isDropped() bool {
 	return t.Dir == Do && hasEnded && !t.InDoubt() && !t.UndoByKey
 }
 
-// undoneEventsBefore returns the earlier events in the lifecycle of s that are being compensated or
-// have been. If that lifecycle's create has made no call, s can only be about an earlier attempt, so
-// the events of that one count too.
-func (a *Aggregate) undoneEventsBefore(s *Saga) []*Saga {
-	var undone []*Saga
+// eventsBefore returns the earlier events in the lifecycle of s. If that lifecycle's create has made
+// no call, s can only be about an earlier attempt, so the events of that one count too.
+func (a *Aggregate) eventsBefore(s *Saga) []*Saga {
+	var events []*Saga
 	for _, e := range slices.Backward(a.Sagas) {
 		if !before(e, s) {
 			continue
 		}
-		if !e.isForward() {
-			undone = append(undone, e)
-		}
+		events = append(events, e)
 		if e.Kind == Create && e.hasStarted() {
 			break
 		}
 	}
-	return undone
+	return events
 }
 
 // CoveringUndos returns the destinations whose undos may already pay what step t of s would, such as
@@ -91,12 +89,13 @@ func (a *Aggregate) CoveringUndos(s *Saga, t *Step) []string {
 	if !t.isParkedWithoutCreate() || !t.isLastingDebt() || t.isPivot() || a.Policy.IsPivotEvent(s) {
 		return nil
 	}
-	basis := a.basisOf(s, t)
+	events := a.eventsBefore(s)
+	upstream := s.upstreamOf(t, events)
 	var destinations []string
-	for _, e := range a.undoneEventsBefore(s) {
+	for _, e := range events {
 		for _, undo := range e.Steps {
-			mayCover := len(basis) == 0 || slices.ContainsFunc(basis, undo.isNamed)
-			if undo.Dir == Undo && undo.State != Skipped && mayCover {
+			mayCover := !s.namesEarlierCall(t) || slices.ContainsFunc(upstream, undo.isNamed)
+			if !e.isForward() && undo.Dir == Undo && undo.State != Skipped && mayCover {
 				destinations = append(destinations, undo.Dest)
 			}
 		}
@@ -105,18 +104,41 @@ func (a *Aggregate) CoveringUndos(s *Saga, t *Step) []string {
 	return slices.Compact(destinations)
 }
 
-// isCovered reports whether step t of s has a basis, of which no call stays in effect.
+// isCovered reports whether the undos of earlier events cover the debt t of s.
 func (a *Aggregate) isCovered(s *Saga, t *Step) bool {
-	basis := a.basisOf(s, t)
-	for _, e := range a.undoneEventsBefore(s) {
+	events := a.eventsBefore(s)
+	upstream := s.upstreamOf(t, events)
+	hasBasis := false
+	for _, e := range events {
 		for _, earlier := range e.Steps {
-			mayStay := earlier.EffectRemains || earlier.MayStayWithoutUndo()
-			if mayStay && slices.ContainsFunc(basis, earlier.isNamed) {
+			// A debt that names no earlier call may pay back any that an operator leaves in effect.
+			if earlier.EffectRemains && !s.namesEarlierCall(t) {
 				return false
+			}
+			if earlier.Rules.IsNotice() || !slices.ContainsFunc(upstream, earlier.isNamed) {
+				continue
+			}
+			if e.mayKeepEffect(earlier) {
+				return false
+			}
+			if earlier.Dir == Do && earlier.State != Skipped {
+				hasBasis = true
 			}
 		}
 	}
-	return len(basis) > 0
+	return hasBasis
+}
+
+func (s *Saga) namesEarlierCall(t *Step) bool { return len(s.EarlierDependencies(t)) > 0 }
+
+// mayKeepEffect reports whether step t of s may leave an effect although the lifecycle is undone.
+func (s *Saga) mayKeepEffect(t *Step) bool {
+	if t.EffectRemains || t.MayStayWithoutUndo() {
+		return true
+	}
+	// The event goes on without its create, so its call may be made and will not be undone.
+	isMadeOrOpen := t.State == Succeeded && !s.Undone(t) || !t.State.Terminal()
+	return s.OutlivesCreate && s.isForward() && t.Dir == Do && isMadeOrOpen
 }
 
 // MayStayWithoutUndo reports whether t is a finished call that has no undo, and has or may have
@@ -126,33 +148,36 @@ func (t *Step) MayStayWithoutUndo() bool {
 	return t.Dir == Do && (hasSucceeded || t.ResultUnknown())
 }
 
-// basisOf returns the destinations of earlier events that step t of s runs after, directly or
-// through other calls.
-func (a *Aggregate) basisOf(s *Saga, t *Step) []string {
-	var basis []string
-	add := func(names []string) {
-		for _, name := range names {
-			if !slices.Contains(basis, name) {
-				basis = append(basis, name)
-			}
-		}
-	}
+// upstreamOf returns the destinations outside the plan of s that step t runs after, directly or
+// through the calls of s and of the earlier events.
+func (s *Saga) upstreamOf(t *Step, earlier []*Saga) []string {
+	var upstream []string
 	for _, own := range s.Steps {
 		if own == t || s.runsAfter(t, own) {
-			add(s.EarlierDependencies(own))
+			upstream = append(upstream, s.EarlierDependencies(own)...)
 		}
 	}
-	undone := a.undoneEventsBefore(s)
-	for i := 0; i < len(basis); i++ {
-		for _, e := range undone {
-			for _, earlier := range e.Steps {
-				if earlier.isNamed(basis[i]) {
-					add(earlier.Rules.After)
-				}
+	for i := 0; i < len(upstream); i++ {
+		for _, name := range dependenciesOf(upstream[i], earlier) {
+			if !slices.Contains(upstream, name) {
+				upstream = append(upstream, name)
 			}
 		}
 	}
-	return basis
+	return upstream
+}
+
+// dependenciesOf returns the destinations that the sagas' calls to the named destination run after.
+func dependenciesOf(name string, sagas []*Saga) []string {
+	var names []string
+	for _, s := range sagas {
+		for _, t := range s.Steps {
+			if t.isNamed(name) {
+				names = append(names, t.Rules.After...)
+			}
+		}
+	}
+	return names
 }
 
 // owesDespiteCancel reports whether s has outlived its create, and has a debt that no undo covers.
@@ -183,7 +208,7 @@ func (s *Saga) revive(env Env) {
 			if s.isNeededForRequiredCall(t) {
 				t.parkWithoutCreate()
 			}
-		case t.ResultUnknown() && s.needsResult(t): // only the compensation could do without it
+		case t.ResultUnknown() && s.needsResult(t): // the saga goes on, so the result matters again
 			t.Resolution = ""
 			t.park(ReasonUnresolved, "in doubt: it may have taken effect before its event was undone")
 		case t.Dir == Do && !t.unblocksDependents(): // it was undone by key, and would keep the saga from completing

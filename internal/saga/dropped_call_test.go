@@ -103,13 +103,16 @@ func TestDroppedCall_ParksUnlessItsWholeBasisIsUndone(t *testing.T) {
 		returned []string // the last call is the debt
 		parks    bool
 	}{
-		"its basis is undone":            {[][]string{{"card", "debit"}}, []string{"payback"}, false},
-		"its basis has no undo":          {[][]string{{"debit"}}, []string{"credit"}, true},
-		"it has no basis":                {[][]string{{"card"}}, []string{"void"}, true},
-		"through a call of its event":    {[][]string{{"debit"}}, []string{"parcel", "repay"}, true},
-		"through a call of the create":   {[][]string{{"debit", "parcel"}}, []string{"repay"}, true},
-		"through an event between them":  {[][]string{{"debit"}, {"parcel"}}, []string{"repay"}, true},
-		"that call was not in the order": {[][]string{{"parcel"}}, []string{"repay"}, false},
+		"its basis is undone":              {[][]string{{"card", "debit"}}, []string{"payback"}, false},
+		"its basis has no undo":            {[][]string{{"debit"}}, []string{"credit"}, true},
+		"it has no basis":                  {[][]string{{"card"}}, []string{"void"}, true},
+		"through a call of its event":      {[][]string{{"debit"}}, []string{"parcel", "repay"}, true},
+		"through a call of the create":     {[][]string{{"debit", "parcel"}}, []string{"repay"}, true},
+		"through an event between them":    {[][]string{{"debit"}, {"parcel"}}, []string{"repay"}, true},
+		"its basis is not in the order":    {[][]string{{"debit"}}, []string{"payback"}, true},
+		"the call between is missing":      {[][]string{{"debit"}}, []string{"repay"}, true},
+		"a notice precedes its basis":      {[][]string{{"pay", "receipt", "ship"}}, []string{"rebate"}, false},
+		"a dependency is not in the order": {[][]string{{"parcel"}}, []string{"repay"}, false},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -135,6 +138,45 @@ func TestDroppedCall_ParksUnlessItsWholeBasisIsUndone(t *testing.T) {
 			require.Equal(t, c.parks, returned.Step(debt, Do).isParkedWithoutCreate())
 		})
 	}
+}
+
+func TestDroppedCall_ParksIfItsBasisWasSkipped(t *testing.T) {
+	t.Parallel()
+	o := newShopOrder(t)
+	first := o.write(Create, 1, "card", "debit")
+	o.answer(first, "card", Do, OutcomeSkipped)
+	o.run(wording.Completed, "do debit")
+	o.write(Change, 2, "payback")
+	cancelByService(o, first)
+	o.run(wording.NeedsAction)
+}
+
+func TestDroppedCall_ParksIfItNamesNoEarlierCallAndAnyUndoIsSkipped(t *testing.T) {
+	t.Parallel()
+	o := newShopOrder(t)
+	first := o.write(Create, 1, "card", "pay")
+	o.run(wording.Completed, "do card", "do pay")
+	returned := o.write(Change, 2, "receipt", "ship", "rebate")
+	cancelByService(o, first)
+	o.startNext()
+	o.answer(first, "pay", Undo, OutcomeSucceeded)
+	require.Equal(t, Compensated, returned.State)
+
+	require.NoError(t, o.SkipStep(o.env, first.ID, "card", Undo, "used"))
+	require.True(t, returned.Step("rebate", Do).isParkedWithoutCreate())
+}
+
+func TestDroppedCall_ParksIfItsBasisOutlivesTheCreate(t *testing.T) {
+	t.Parallel()
+	o := newShopOrder(t)
+	first := o.write(Create, 1, "card")
+	o.run(wording.Completed, "do card")
+	o.write(Change, 2, "debit", "void")
+	returned := o.write(Change, 3, "credit")
+	o.Cancel(o.env, CancelLimit(4), "canceled")
+	o.run(wording.NeedsAction, "undo card")
+	require.Equal(t, Compensated, first.State)
+	require.True(t, returned.Step("credit", Do).isParkedWithoutCreate())
 }
 
 func TestDroppedCall_AsksAgainAboutACallInDoubt(t *testing.T) {

@@ -181,6 +181,9 @@ func (w *world) deliverDo(e, d int) {
 			w.violate("G8: %s was done after %s", undoUnit{e, d}, undoUnit{x, d})
 		}
 	}
+	if w.retries > 0 && w.mayOweDespiteUndo(w.saga(e)) {
+		return // an operator has sent the call, although the other calls of its event were undone
+	}
 	for x := range maxDests {
 		me := (undoUnit{e, d})
 		p := (undoUnit{e, x})

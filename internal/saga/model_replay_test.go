@@ -86,7 +86,7 @@ func (w *world) whyUnasked(e, d, dir int) string {
 			if isRepeated && p.e > e && isInEffect {
 				return "after the call " + p.String()
 			}
-			isRedo := call.Dir == saga.Undo && isForward(other) && call.State != saga.Skipped
+			isRedo := w.redos > 0 && call.Dir == saga.Undo && isForward(other) && call.State != saga.Skipped
 			if !isRepeated && p.e < e && isRedo && call.Code != saga.ReasonLaterCalls {
 				return "after the redo of " + p.String()
 			}

@@ -80,7 +80,7 @@ func (w *world) checkDroppedDebts(s *saga.Saga) {
 			w.violate("T2: %s is dropped, although it builds on no call whose undo could cover it", undoUnit{e, d})
 		}
 		for _, basis := range w.basisOf(e, d) {
-			if w.latestLive(e, basis) >= 0 {
+			if w.latestLive(e, basis) >= 0 && !w.rules[basis].IsNotice() {
 				w.violate("T2: %s is dropped, although %s stays in effect", undoUnit{e, d}, destName(basis))
 			}
 		}
@@ -106,21 +106,37 @@ func (w *world) basisOf(e, d int) []int {
 // mayOweDespiteUndo reports whether s has an owed call without an undo, which the undos of earlier events may not cover.
 func (w *world) mayOweDespiteUndo(s *saga.Saga) bool {
 	e := eventIndex(s)
-	mayBeUncovered := func(d int) bool {
-		return w.isLastingDebt(d) && (len(w.basisOf(e, d)) == 0 || w.mayFollowKeptEffect(e, d))
+	return s.OutlivesCreate && slices.ContainsFunc(w.b.plans[e], func(d int) bool {
+		mayFollowAnySkip := len(w.earlierNames(e, d)) == 0 && w.resolutions > 0
+		return w.isLastingDebt(d) && (!w.hasBasisCall(e, d) || w.mayFollowKeptEffect(e, d) || mayFollowAnySkip)
+	})
+}
+
+// hasBasisCall reports whether the call of event e to d runs after a required call of its lifecycle that was not skipped.
+func (w *world) hasBasisCall(e, d int) bool {
+	first, _ := w.lifecycleOf(e)
+	for _, basis := range w.basisOf(e, d) {
+		for earlier := first; earlier < e; earlier++ {
+			if t := w.step(earlier, basis, do); t != nil && t.State != saga.Skipped && !isNotice(t) {
+				return true
+			}
+		}
 	}
-	return s.OutlivesCreate && slices.ContainsFunc(w.b.plans[e], mayBeUncovered)
+	return false
 }
 
 // mayFollowKeptEffect reports whether destination d runs after one whose call for an event before e may stay in effect,
-// because it has no undo or an operator has skipped a step.
+// because it has no undo, an operator has skipped a step, or that event has outlived its create.
 func (w *world) mayFollowKeptEffect(e, d int) bool {
 	for _, name := range w.rules[d].After {
 		basis := destIndex(name)
 		for earlier := range e {
 			t := w.step(earlier, basis, do)
-			mayHaveSucceeded := t != nil && (t.State == saga.Succeeded || t.ResultUnknown())
-			if w.skippedByOperator(earlier, basis) || mayHaveSucceeded && w.undoMode(earlier, basis) == saga.UndoNone {
+			if t == nil {
+				continue
+			}
+			lacksUndo := (t.State == saga.Succeeded || t.ResultUnknown()) && w.undoMode(earlier, basis) == saga.UndoNone
+			if lacksUndo || w.skippedByOperator(earlier, basis) || w.saga(earlier).OutlivesCreate {
 				return true
 			}
 		}

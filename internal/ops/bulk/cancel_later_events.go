@@ -111,6 +111,9 @@ func (p *planner) addLaterEvent(eventType, effect string, key sagastore.Key) {
 // and impact is that of the cancel.
 func describeLaterEvent(s *saga.Saga, undone bool, impact saga.Impact) string {
 	work := impact.Work
+	mayOweCall := slices.ContainsFunc(impact.Consequences, func(c saga.Consequence) bool {
+		return c.Kind == saga.CallMayBeOwed && c.Saga == s.ID
+	})
 	var clauses []string
 	for _, t := range s.Steps {
 		madeNoCall := t.State.Terminal() && t.State != saga.Succeeded
@@ -138,6 +141,8 @@ func describeLaterEvent(s *saga.Saga, undone bool, impact saga.Impact) string {
 			fate = "stays in effect if it happened, because it has no undo"
 		case at >= 0:
 			fate = "may have taken effect, and is undone if so"
+		case mayOweCall:
+			fate = "waits for your decision"
 		default:
 			fate = "is never made"
 		}

@@ -15,6 +15,6 @@ func TestDescribeLaterEvent_TellsOfACallThatMayBeOwed(t *testing.T) {
 		{Dest: "email", Dir: saga.Do, State: saga.Ready},
 	}}
 	impact := saga.Impact{Consequences: []saga.Consequence{{Kind: saga.CallMayBeOwed, Saga: returned.ID, Dest: "refund"}}}
-	const want = "its call to refund may still be owed, and is left to you; its call to email is never made"
+	const want = "its call to refund may still be owed, and is left to you; its call to email waits for your decision"
 	require.Equal(t, want, describeLaterEvent(returned, true, impact))
 }

@@ -36,6 +36,9 @@ func describeConsequence(c saga.Consequence) PlannedStep {
 		step.Reason = "the call is given up, so its event ends as partly completed"
 	case saga.CallSentAnyway:
 		step.Reason = "it is sent anyway, although " + missing
+		if c.Dependency == "" {
+			step.Reason += "; if it is a refund, first check that no undo has paid it already"
+		}
 	case saga.CallParks:
 		step.Effect = Manual
 		step.Reason = "it will need action, because " + missing

@@ -42,6 +42,11 @@ func (l *loaded) needsWholeHistory(s *saga.Saga) bool {
 		return true
 	}
 
+	// Such a debt has just parked, or an event has parked that may uncover one.
+	if s.OutlivesCreate && !was.head.OutlivesCreate {
+		return true
+	}
+
 	// A call that ends during compensation, and has no undo, may uncover the dropped debt of a later event.
 	if !was.head.State.BeingCompensated() {
 		return false

@@ -27,53 +27,15 @@ func (o *Order) checkRequest(r Request) *Violation {
 	)
 }
 
-// isOwedAgain reports whether an undone event may have been reopened before a moment.
+// isOwedAgain reports whether an undone event was reopened, and an operator has let it go on before a moment.
 //
-// The undos of an order cover a call that has no undo and would leave a debt, such as the refund of a return. They do not if
-// it runs after no call of an earlier event, or after one that may stay in effect. The event is then like one that has
-// arrived after the cancel. See docs/reference/states.md.
+// A later event is reopened if it has a call that would leave a debt, such as the refund of a return, and no undo covers that.
+// It is then like an event that has arrived after the cancel. See docs/reference/states.md.
 func (o *Order) isOwedAgain(e *Event, m Moment) bool {
-	for _, d := range o.Project.Receivers(e.Type) {
-		if d.OnRejected != "park" || d.HasUndo() {
-			continue
-		}
-		upstream := o.upstreamOf(d)
-		isOfEarlierEvent := func(u story.Destination) bool { return !u.Receives(e.Type) }
-		mayStay := func(u story.Destination) bool { return o.mayStayBefore(e, u, m) }
-		if !slices.ContainsFunc(upstream, isOfEarlierEvent) || slices.ContainsFunc(upstream, mayStay) {
-			return true
-		}
-	}
-	return false
-}
-
-// upstreamOf returns the destinations that d runs after, directly or through others.
-func (o *Order) upstreamOf(d story.Destination) []story.Destination {
-	var upstream []story.Destination
-	for _, name := range d.Dependencies() {
-		dependency := *o.Project.Destination(name)
-		upstream = append(upstream, dependency)
-		upstream = append(upstream, o.upstreamOf(dependency)...)
-	}
-	return upstream
-}
-
-// mayStayBefore reports whether an event before e has a call to d that may stay in effect as of a moment, because it has no
-// undo or an operator has skipped a step.
-func (o *Order) mayStayBefore(e *Event, d story.Destination, m Moment) bool {
-	for _, earlier := range o.Events {
-		if earlier == e || earlier.Version > e.Version {
-			continue
-		}
-		c := o.call(earlier, d.Name)
-		isTaken := func(a Action) bool { return a.Event == earlier.Number && a.At == d.Name && a.Taken.Before(m) }
-		wasMade := o.firstSent(c).Before(m) || slices.ContainsFunc(o.Actions, isTaken)
-		wasSkipped := o.took(c, "skip") || o.took(c.Opposite(), "skip")
-		if wasMade && (!d.HasUndo() || wasSkipped) {
-			return true
-		}
-	}
-	return false
+	isLastingDebt := func(d story.Destination) bool { return d.OnRejected == "park" && !d.HasUndo() }
+	isDecision := func(a Action) bool { return a.Event == e.Number && e.Undoing.Before(a.Taken) && a.Taken.Before(m) }
+	mayBeReopened := e.Shown.Kind == "change" && !o.Project.IsPivotEvent(e.Type)
+	return mayBeReopened && slices.ContainsFunc(o.Project.Receivers(e.Type), isLastingDebt) && slices.ContainsFunc(o.Actions, isDecision)
 }
 
 func (o *Order) checkNotTooLate(r Request) *Violation {
