@@ -59,8 +59,8 @@ func coveringUndoNotes(a *saga.Aggregate) []string {
 	for _, s := range a.Sagas {
 		for _, t := range s.Steps {
 			if undos := a.CoveringUndos(s, t); len(undos) > 0 {
-				notes = append(notes, "If the call to "+t.Dest+" pays money back, undoing "+wording.List(undos)+
-					" may cover it. It is then not owed, and making it would pay twice")
+				notes = append(notes, "If the call to "+t.Dest+" pays money back, check whether undoing "+wording.List(undos)+
+					" covers it. If so, it is not owed, and making it would pay twice")
 			}
 		}
 	}

@@ -144,7 +144,8 @@ func TestNotes_WarnOfAnUndoThatMayCoverARefund(t *testing.T) {
 	})
 	returned := &saga.Saga{Kind: saga.Change, EventType: "returned", State: saga.Running, Steps: []*saga.Step{payback}}
 
-	const want = "If the call to payback pays money back, undoing charge may cover it. It is then not owed, and making it would pay twice"
+	const want = "If the call to payback pays money back, check whether undoing charge covers it. " +
+		"If so, it is not owed, and making it would pay twice"
 	require.Equal(t, []string{want}, coveringUndoNotes(aggregateOf(placed, returned)))
 	refunded.State = saga.Skipped
 	require.Empty(t, coveringUndoNotes(aggregateOf(placed, returned)))
