@@ -99,9 +99,13 @@ func (a *Aggregate) fateOf(s, create *Saga) fate {
 		return fateParked
 	}
 
-	// The events after either of those build on it, and no longer on the create.
+	// The events after either of those build on it, and no longer on the create. But an event may have
+	// passed a parked extra create, and used the calls that are now being undone.
 	for _, earlier := range a.lifecycleOf(s) {
-		if before(earlier, s) && a.protectsLaterEvents(earlier) {
+		if !before(earlier, s) || !a.protectsLaterEvents(earlier) {
+			continue
+		}
+		if earlier.Kind != ExtraCreate || !a.buildsOnUndoneEvent(s) {
 			return fateProtected
 		}
 	}
@@ -112,6 +116,13 @@ func (a *Aggregate) fateOf(s, create *Saga) fate {
 		return fateParked
 	}
 	return fateUndone
+}
+
+// buildsOnUndoneEvent reports whether s has a call that must be undone before that of an earlier
+// event which is being compensated.
+func (a *Aggregate) buildsOnUndoneEvent(s *Saga) bool {
+	undone := slices.DeleteFunc(slices.Clone(a.lifecycleOf(s)), (*Saga).isForward)
+	return a.mustBeUndoneBefore(s, undone)
 }
 
 func (s *Saga) isUndoneCreate() bool { return s.Kind == Create && !s.isForward() }
