@@ -26,11 +26,12 @@ func save(t *testing.T, dir, name, text string) {
 	require.NoError(t, os.WriteFile(filepath.Join(dir, name+".yaml"), []byte(text), 0o600))
 }
 
-// deploy saves a destination file and waits until a version with that text is registered.
+// deploy saves a destination file and waits until the latest version has that text. An earlier one may have it too.
 func (s *stack) deploy(name, text string) {
 	s.t.Helper()
 	save(s.t, s.dir, name, text)
-	s.awaitText("true", "SELECT (count(*) > 0)::text FROM ebb.destinations WHERE spec = $1", []byte(text))
+	s.awaitText("true", `SELECT (count(*) > 0)::text FROM ebb.destinations d
+		WHERE spec = $1 AND version = (SELECT max(version) FROM ebb.destinations WHERE name = d.name)`, []byte(text))
 }
 
 // registered returns the request path of each registered version of a destination, in version
