@@ -145,7 +145,7 @@ func (a *Aggregate) endUnknownCalls(s *Saga) (changed bool) {
 			t.setReason("result unknown: " + reason)
 			t.Doubt = AttemptInDoubt
 
-		case s.UndoesLater(t) && !s.needsResult(t) && t.State != Calling:
+		case s.UndoesLater(t) && t.Rules.UndoNone && t.State != Calling:
 			// The pending call may still succeed, but there would be nothing to undo.
 			t.finish(Abandoned, "was pending, and has no undo")
 			t.Doubt = AttemptInDoubt

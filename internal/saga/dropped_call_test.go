@@ -117,22 +117,17 @@ func TestDroppedCall_ParksUnlessItsWholeBasisIsUndone(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			o := newShopOrder(t)
-			succeedAll := func() {
-				for s, step := o.startNext(); step != nil; s, step = o.startNext() {
-					o.answer(s, step.Dest, step.Dir, OutcomeSucceeded)
-				}
-			}
 			first := o.write(Create, 1, c.earlier[0]...)
 			for _, dests := range c.earlier[1:] {
 				o.write(Change, 2, dests...)
 			}
-			succeedAll()
+			o.succeedAll()
 			returned := o.write(Change, 3, c.returned...)
 			debt := c.returned[len(c.returned)-1]
 
 			impact, err := o.ApplyWithImpact(o.env, func() error { return o.CancelByOperator(o.env, first.ID, "asked") })
 			require.NoError(t, err)
-			succeedAll()
+			o.succeedAll()
 			isAnnounced := slices.Contains(impact.Consequences, Consequence{Kind: CallMayBeOwed, Saga: returned.ID, Dest: debt})
 			require.Equal(t, c.parks, isAnnounced)
 			require.Equal(t, c.parks, returned.Step(debt, Do).isParkedWithoutCreate())

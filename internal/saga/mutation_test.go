@@ -118,7 +118,7 @@ func mutations() []mutation {
 			{"pending.go", "!s.UndoesLater(t)", "($0 || MUTATED)"},
 		}},
 		{"a step that is undone later is forgotten", orders(oneStep, abortable, undoLater, faults(1)), []edit{
-			{"doubt.go", "s.UndoesLater(t) && !s.needsResult(t)", "s.UndoesLater(t) && (!s.needsResult(t) || MUTATED)"},
+			{"doubt.go", "s.UndoesLater(t) && t.Rules.UndoNone", "s.UndoesLater(t) && (t.Rules.UndoNone || MUTATED)"},
 		}},
 		{"the next card does not wait for an undo", anotherCard(cancelAt(15)), []edit{
 			{"wait.go", "if e.blocksLaterEvents()", "$0 && !MUTATED"},

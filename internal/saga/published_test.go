@@ -164,9 +164,11 @@ func (w *world) checkPublished(s *saga.Saga, e int, sent *publishedKinds) {
 	if was.state == saga.Completed && s.State == saga.Completed && (hasNewResult || becameCreate) {
 		completed++ // republished
 	}
-	givenUp := slices.DeleteFunc(slices.Clone(s.Steps), func(t *saga.Step) bool { return !t.GivenUp })
-	if was.state == saga.Completed && s.State == saga.Failing && len(givenUp) > was.givenUp {
-		completed++ // giving up a call is published before the cancel that waited for it
+	if was.state == saga.Completed && s.State == saga.Failing {
+		givenUp := slices.DeleteFunc(slices.Clone(s.Steps), func(t *saga.Step) bool { return !t.GivenUp })
+		if len(givenUp) > was.givenUp {
+			completed++ // giving up a call is published before the cancel that waited for it
+		}
 	}
 	if sent[saga.SagaKept] > 0 && sent[saga.SagaCompleted] > completed && s.State == saga.Completed {
 		completed++ // republished

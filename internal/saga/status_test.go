@@ -75,13 +75,19 @@ func (o *shopOrder) answer(s *Saga, dest string, dir Direction, outcome Outcome)
 // run lets every due call succeed, and checks those calls and the resulting status.
 func (o *shopOrder) run(status wording.Status, want ...string) {
 	o.t.Helper()
+	require.Equal(o.t, want, o.succeedAll())
+	require.Equal(o.t, status, o.Status(o.env))
+}
+
+// succeedAll lets every due call succeed, and returns those calls.
+func (o *shopOrder) succeedAll() []string {
+	o.t.Helper()
 	var calls []string
 	for s, step := o.startNext(); step != nil; s, step = o.startNext() {
 		calls = append(calls, step.Dir.String()+" "+step.Dest)
 		o.answer(s, step.Dest, step.Dir, OutcomeSucceeded)
 	}
-	require.Equal(o.t, want, calls)
-	require.Equal(o.t, status, o.Status(o.env))
+	return calls
 }
 
 // startNext starts the requested compensations, and returns a due step or nil.
