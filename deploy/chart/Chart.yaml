@@ -4,6 +4,6 @@ apiVersion: v2
 name: ebb
 description: Delivers each order to every external system that needs it, and undoes the completed steps if one rejects it.
 type: application
-version: 0.3.0
-appVersion: v0.3.0
+version: 0.4.0
+appVersion: v0.4.0
 kubeVersion: ">=1.30.0-0"

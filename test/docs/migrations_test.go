@@ -34,6 +34,7 @@ var frozen = map[string]string{
 	"ebb/migrations/0014_search_any_case.sql":        "a1d32f8f5aba5ee3",
 	"ebb/migrations/0015_operation_lanes.sql":        "c129a8df624b6aab",
 	"ebb/migrations/0016_dead_letter_lookups.sql":    "41f5c28494a8bfad",
+	"ebb/migrations/0017_release_0_4.sql":            "bf2f909ffa3fccfe",
 	"orders/migrations/0001_orders.sql":              "0c107a1054ea7a05",
 	"orders/migrations/0002_schemas.sql":             "17b4a317050a6905",
 	"orders/migrations/0003_schemas_by_registry.sql": "4e7651c47ecf2502",

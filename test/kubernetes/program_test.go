@@ -59,7 +59,7 @@ func newAgencyProject(t *testing.T) *project {
 		"go build -o bin/agency .", "go build -C '"+example+`' -buildvcs=false -o "$PWD/bin/agency" .`,
 		"docker push", "$EBB_TEST_LOAD_IMAGE",
 		"registry.example.com/agency:1.0.0", agencyImage,
-		"registry.example.com/ebb:0.3.0", ebbImage(),
+		"registry.example.com/ebb:0.4.0", ebbImage(),
 		"postgres://app:s3cret@trips.example.com/trips?sslmode=verify-full", tripsDSN,
 	).Replace
 

@@ -64,7 +64,7 @@ func newProject(t *testing.T) *project {
 // inCluster replaces the guide's example addresses with those of the test's infrastructure.
 func inCluster(text string) string {
 	return strings.NewReplacer(
-		"registry.example.com/ebb:0.3.0", ebbImage(),
+		"registry.example.com/ebb:0.4.0", ebbImage(),
 		"db.example.com", "postgres.infrastructure",
 		"verify-full", "disable",
 		".example.com", ".infrastructure",

@@ -15,10 +15,7 @@ import (
 
 // Release is the minor release of this source code. It is not stamped by the linker, because teams
 // build their Go handlers themselves.
-const Release = "0.3"
-
-// jsonRelease is how a database with JSON events lists the builds of 0.3 that can write them. See migration 11.
-const jsonRelease = Release + " with JSON events"
+const Release = "0.4"
 
 // ReleaseError reports that a database does not support [Release].
 type ReleaseError struct {
@@ -69,7 +66,7 @@ func CheckRelease(ctx context.Context, db pgsession.Database) error {
 	if err != nil {
 		return fmt.Errorf("read the supported releases: %w", err)
 	}
-	if !slices.Contains(supported, Release) && !slices.Contains(supported, jsonRelease) {
+	if !slices.Contains(supported, Release) {
 		return &ReleaseError{Supported: supported}
 	}
 	return nil
