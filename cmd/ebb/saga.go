@@ -14,6 +14,7 @@ import (
 	"github.com/ebbline/ebb/internal/ops/inspect"
 	"github.com/ebbline/ebb/internal/saga"
 	"github.com/ebbline/ebb/internal/store/sagastore"
+	"github.com/ebbline/ebb/internal/wording"
 )
 
 // sagaCmd has one subcommand for each action, named after the verb of the console's button. Those
@@ -178,14 +179,22 @@ that is rejected again needs action again, and its saga is not undone.
 A call in doubt is retried only if Ebb can look it up or resend it safely. Otherwise, use "ebb saga record".
 A pending call only keeps waiting.
 
-A call that its order may not want is retried only if you pass its saga ID or its --code. Those codes are extra_create,
-uncompared, dependency_given_up, create_compensated, after_partial_undo, later_calls and written_during_redo.
+A call that its order may not want is retried only if you pass its saga ID or its --code. ` + describeApprovalCodes() + `
 
 Examples:
 
   ebb saga retry 21 --reason "gateway recovered"
   ebb saga retry --destination billing --error timeout --dry-run
   ebb saga retry --destination billing --error timeout --yes --wait --reason "gateway recovered"`
+}
+
+// describeApprovalCodes returns a sentence that lists the codes of the calls that their orders may not want.
+func describeApprovalCodes() string {
+	var codes []string
+	for _, code := range saga.ApprovalCodes() {
+		codes = append(codes, string(code))
+	}
+	return "Those codes are " + wording.List(codes) + "."
 }
 
 func (c *sagaRetryCmd) Run(e *env) error {

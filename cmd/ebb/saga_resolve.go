@@ -137,6 +137,8 @@ Ebb undoes a manual call like any other, so pass its response with --response.
 Unlike "happened", this says nothing about Ebb's own request. If that is pending or in doubt, the order needs action until
 you have checked it. Cancel or reverse it at the destination if necessary, and then run "ebb saga dismiss-conflict".
 
+A call that its order may not want is recorded only if you pass an ID or its --code. ` + describeApprovalCodes() + `
+
 Example:
 
   ebb saga record manual 21 billing undo --reference R-4711 --reason "API closed"`
@@ -179,7 +181,7 @@ charged. If you made the refund yourself, use "ebb saga record manual". The undo
 sent. To give them up too, use "ebb saga stop-undo".
 
 Filters select the steps that need action, including undos. If --destination names a removed destination, they also select
-its unsent calls.
+its unsent calls. A call that its order may not want is skipped only if you pass an ID or its --code. ` + describeApprovalCodes() + `
 
 Examples:
 

@@ -123,7 +123,7 @@ func (v listView) BulkActions() []bulkLink {
 	}
 	var actions []bulk.Action
 	stopped := v.Status == wording.NeedsAction || v.Status == "" && v.counts[wording.NeedsAction].Number > 0
-	if stopped && !v.Code.ParksWholeEvent() { // such an event may charge again, so each needs a decision of its own
+	if stopped && !v.Code.NeedsApproval() { // each such step needs a decision of its own
 		actions = append(actions, bulk.Retry, bulk.Resolve)
 	}
 	// Nobody means to cancel the whole history of a source.

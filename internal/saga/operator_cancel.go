@@ -77,6 +77,6 @@ func (s *Saga) AwaitsCompensation() bool {
 		return true
 	}
 	mayBeOwed := func(t *Step) bool { return t.isParkedWithoutCreate() || t.Code == ReasonConditionFalse }
-	mayBeUnwanted := func(t *Step) bool { return t.Code == ReasonAfterPartialUndo }
-	return s.rejectedStep() != nil || slices.ContainsFunc(s.Steps, mayBeOwed) || slices.ContainsFunc(s.Steps, mayBeUnwanted)
+	followsPartialUndo := func(t *Step) bool { return t.Code == ReasonAfterPartialUndo }
+	return s.rejectedStep() != nil || slices.ContainsFunc(s.Steps, mayBeOwed) || slices.ContainsFunc(s.Steps, followsPartialUndo)
 }

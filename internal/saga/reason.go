@@ -1,6 +1,9 @@
 package saga
 
-import "cmp"
+import (
+	"cmp"
+	"slices"
+)
 
 // ReasonCode classifies a step's Reason or its Failure. Logic and headlines depend on the code,
 // never on the text, which is a detail for operators and may change. An operator may also have
@@ -158,10 +161,16 @@ func (c ReasonCode) ParksWholeEvent() bool {
 	return c == ReasonUncompared || c == ReasonExtraCreate || c == ReasonAfterPartialUndo
 }
 
-// NeedsApproval reports whether the code parks a call because only an operator can know if it
-// should be made.
+// NeedsApproval reports whether the code parks a call or an undo because only an operator can know
+// if the order wants it. Nothing has failed, so no advice leads with its retry, and an action by
+// filter leaves it out unless the filter names the code.
 func (c ReasonCode) NeedsApproval() bool {
-	return c.ParksWholeEvent() || c == ReasonCreateCompensated || c == ReasonCanceledFirst || c.ConcernsRepeatedCall()
+	return c.ParksWholeEvent() || c.LacksBasis() || c.ConcernsRepeatedCall() || c == ReasonCanceledFirst || c == ReasonConditionFalse
+}
+
+// ApprovalCodes returns the codes for which [ReasonCode.NeedsApproval] is true.
+func ApprovalCodes() []ReasonCode {
+	return slices.DeleteFunc(slices.Clone(ReasonCodes), func(c ReasonCode) bool { return !c.NeedsApproval() })
 }
 
 // ConcernsRepeatedCall reports whether the code parks a step because a resend or a redo has met a

@@ -92,7 +92,7 @@ func TestResend_AsksAboutOrdersWithLaterCalls(t *testing.T) {
 	require.Empty(t, rows, "whether the provider has the call is not the question")
 	unnamed, err := Preview(t.Context(), r.StatusConfig, Selection{Action: Retry, Filter: atHold}, 0, noBackfill)
 	require.NoError(t, err)
-	require.Empty(t, unnamed.Steps, "a retry after an outage is no answer")
+	require.Zero(t, unnamed.Items, "a retry after an outage is no answer")
 
 	r.run(skipAll)
 	r.playAll(wording.Completed, noCalls)

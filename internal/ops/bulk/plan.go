@@ -186,6 +186,10 @@ func (p *planner) build(ctx context.Context, args pgx.NamedArgs) error {
 	if err != nil {
 		return err
 	}
+	steps, err = p.leaveOutUnapproved(ctx, steps)
+	if err != nil {
+		return err
+	}
 	p.refuseSharedObjects()
 	for _, chunk := range p.chunks(steps) {
 		results, err := p.simulate(ctx, chunk)

@@ -1,7 +1,6 @@
 package bulk
 
 import (
-	"strings"
 	"time"
 
 	"github.com/jackc/pgx/v5"
@@ -58,22 +57,10 @@ func timeBound(t time.Time, unbounded pgtype.InfinityModifier) pgtype.Timestampt
 // sagaSteps joins the tables that a predicate refers to.
 const sagaSteps = "ebb.steps t JOIN ebb.sagas o ON o.id = t.saga_id JOIN ebb.events e ON e.id = o.id"
 
-// retriedOnlyByName lists the codes of the steps that a retry selects only by their saga ID or their code. Otherwise,
-// a retry after an outage would charge an order twice, or ship one that is unpaid.
-var retriedOnlyByName = []saga.ReasonCode{
-	saga.ReasonUncompared, saga.ReasonExtraCreate, saga.ReasonDependencyGivenUp, saga.ReasonCreateCompensated,
-	saga.ReasonLaterCalls, saga.ReasonWrittenDuringRedo, saga.ReasonAfterPartialUndo,
-}
-
 // retryQuery also selects a step whose unmatched response is being looked up, which can take hours.
 func retryQuery(p inspect.Predicate) string {
-	conditions := []string{`(t.state = 'PARKED' OR t.state = 'RESOLVING' AND t.reason_code = '` + string(saga.ReasonUnmatched) + `')`}
-	for _, code := range retriedOnlyByName {
-		if p.Target.Saga == (saga.ID{}) && p.Code != code {
-			conditions = append(conditions, "t.reason_code <> '"+string(code)+"'")
-		}
-	}
-	return stepsQuery(strings.Join(conditions, " AND ") + p.Steps())
+	const isStopped = `(t.state = 'PARKED' OR t.state = 'RESOLVING' AND t.reason_code = '` + string(saga.ReasonUnmatched) + `')`
+	return stepsQuery(isStopped + p.Steps())
 }
 
 // givenUpQuery selects the calls that their sagas lack.

@@ -186,11 +186,6 @@ func mostUsefulFirst(actions []AvailableAction, s *saga.Saga, t *saga.Step) []Av
 	return actions
 }
 
-// mayBeUnwanted reports whether a code parks a step before its first request, because its order may not want the call.
-func mayBeUnwanted(code saga.ReasonCode) bool {
-	return code.NeedsApproval() || code == saga.ReasonDependencyGivenUp
-}
-
 // withLast moves an action to the end, if it is present.
 func withLast(actions []AvailableAction, last Action) []AvailableAction {
 	i := slices.IndexFunc(actions, func(a AvailableAction) bool { return a.Action == last })

@@ -156,7 +156,7 @@ func (x *explainer) isBeforeItsTurn(t sagastore.StepView) bool {
 // leadsWithRetry reports whether a retry of a parked step is the likeliest remedy, and sends only what the order asks for.
 func (x *explainer) leadsWithRetry(t sagastore.StepView) bool {
 	best := x.firstAction(func(m AvailableAction) bool { return m.AppliesTo(x.saga, t) })
-	return best.Action == Retry && !mayBeUnwanted(t.Code)
+	return best.Action == Retry && !t.Code.NeedsApproval()
 }
 
 // options returns the allowed actions that decide a parked step, likeliest first.

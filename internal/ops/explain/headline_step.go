@@ -142,7 +142,7 @@ func (f stepFacts) stopped() wording.Headline {
 		return f.obstacle(f.Code)
 	}
 	code := f.Code
-	if mayBeUnwanted(code) { // only a restore puts such a step in doubt
+	if code.NeedsApproval() { // only a restore puts such a step in doubt
 		code = saga.ReasonHistoryLost
 	}
 	h := f.obstacle(code)
