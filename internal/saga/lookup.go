@@ -134,10 +134,11 @@ func (a *Aggregate) handleNotFound(env Env, s *Saga, t *Step) {
 		t.parkUnmatched("not found at the destination")
 	case !t.exhausted():
 		a.scheduleRetry(env, s, t, 0)
-	case t.Dir == Undo, t.IsNotice():
-		a.endRetries(s, t, t.exhaustedReason("not found at the destination"))
-	default:
+	case t.Dir == Do && t.Rules.GivesUp && !t.IsNotice():
 		a.reject(env, s, t, OutcomeRetry, t.exhaustedReason("not found at the destination"))
+	default:
+		// The destination may be down for only some orders, such as those of one country (G10).
+		a.endRetries(s, t, t.exhaustedReason("not found at the destination"))
 	}
 }
 

@@ -1,6 +1,7 @@
 package saga_test
 
 import (
+	"net/http"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -19,4 +20,29 @@ func TestLookup_NamesMissingValueUntilRetry(t *testing.T) {
 	require.NoError(t, c.agg.RetryAndPark(c.env, eventID(0), "charge", saga.Do))
 	require.True(t, c.attempt(saga.Do, firstConnection, saga.Result{Outcome: saga.OutcomeUnknown}))
 	require.Zero(t, c.step(saga.Do).Failure, "the corrected lookup fails for another reason")
+}
+
+func TestG10_CallThatIsNeverFoundParksUnlessItsFileGivesUp(t *testing.T) {
+	t.Parallel()
+	for _, idempotency := range []saga.Idempotency{saga.NotIdempotent, saga.Idempotent, saga.SameResponse} {
+		for givesUp, want := range map[bool]saga.StepState{false: saga.Parked, true: saga.Rejected} {
+			rules := &saga.Rules{Idempotency: idempotency, Lookup: true, MaxAttempts: 1, GivesUp: givesUp}
+			a, step := attempt(saga.Running, saga.Do, rules, false, 1)
+			env := saga.Env{Now: early}
+			unavailable := saga.Result{Outcome: saga.OutcomeUnknown, Status: http.StatusServiceUnavailable, Healthy: true}
+			require.NoError(t, a.Record(env, eventID(0), "A", saga.Do, step.Epoch, unavailable))
+			env.Now = step.Due
+			epoch, err := a.Claim(env, eventID(0), "A", saga.Do, "w", env.Now)
+			require.NoError(t, err)
+			require.NoError(t, a.Record(env, eventID(0), "A", saga.Do, epoch, saga.Result{Outcome: saga.OutcomeNotFound}))
+
+			require.Equal(t, want, step.State)
+			require.False(t, step.InDoubt())
+			require.Equal(t, givesUp, a.Sagas[0].State.BeingCompensated())
+			if !givesUp {
+				require.Equal(t, saga.ReasonRetriesExhausted, step.Code)
+				require.Equal(t, idempotency != saga.NotIdempotent, step.NeedsNewKey(), "an API that keeps keys may replay the error")
+			}
+		}
+	}
 }

@@ -80,6 +80,11 @@ func oneAttempt(b *bounds) {
 	b.each(func(r *saga.Rules) { r.MaxAttempts = 1 })
 }
 
+// givesUp sets GivesUp, which requires lookup.
+func givesUp(b *bounds) {
+	b.each(func(r *saga.Rules) { r.GivesUp = true })
+}
+
 func (b *bounds) each(f func(*saga.Rules)) {
 	for d := range b.rules {
 		f(&b.rules[d])

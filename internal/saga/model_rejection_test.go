@@ -11,6 +11,12 @@ func isRejected(t *saga.Step) bool {
 	return t.State == saga.Parked && !t.InDoubt() && (t.Code == saga.ReasonRejected || t.Code == saga.ReasonHeld)
 }
 
+// countsAsRejected reports whether a move has given a step a rejection, which may be final or parked.
+func countsAsRejected(before, after *saga.Step) bool {
+	hasRejection := func(t *saga.Step) bool { return t.State == saga.Rejected || isRejected(t) }
+	return hasRejection(after) && !hasRejection(before)
+}
+
 // wantsNewKey reports whether a retry of t must not reuse its key.
 func wantsNewKey(t *saga.Step) bool {
 	notFound := t.State == saga.Parked && !t.InDoubt() && t.Code == saga.ReasonUnmatched

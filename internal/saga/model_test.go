@@ -204,6 +204,8 @@ func TestG10_OutagesAndExhaustedRetries(t *testing.T) {
 		"1 fault, 2 throttled, one attempt": orders(faults(1), oneAttempt, func(b *bounds) { b.throttles = 2 }),
 		"2 faults, 1 throttled, one attempt, rejects resends": orders(faults(2), oneAttempt, idempotency(saga.Idempotent),
 			func(b *bounds) { b.throttles = 1 }),
+		"1 fault, one attempt, lookups":           orders(faults(1), retries(1), oneAttempt, lookup),
+		"1 fault, one attempt, lookups, gives up": orders(faults(1), retries(1), oneAttempt, lookup, givesUp),
 	})
 }
 

@@ -197,6 +197,8 @@ func (w *world) record(m action, finished call) error {
 	case w.b.outcomes:
 	case current && m.isGone() && t.Pending() != w.isPolledElsewhere(&before):
 		w.violate("G10: %q leaves the step %s, but a 404 ends the wait exactly if the connection is unchanged", m, t.State)
+	case m.kind == actNotFound && countsAsRejected(&before, t) && !t.Rules.GivesUp && !isNotice(t):
+		w.violate("G10: %q counts as a rejection, although the file has not asked to give up", m)
 	case isSuccess && (err != nil || t.State != saga.Succeeded):
 		w.violate("G5: a success from %q did not finish the step: %s", m, t.State)
 	case !isSuccess && (err == nil) != current:

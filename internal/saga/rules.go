@@ -61,6 +61,9 @@ type Rules struct {
 	// MaxAttempts limits the attempts that get no definitive response while other sagas succeed. It
 	// is at least 1.
 	MaxAttempts int
+	// GivesUp indicates that the file has a Lookup, and has chosen MaxAttempts itself. A do step that
+	// is not found after its last attempt then counts as rejected, instead of parking.
+	GivesUp bool `json:"-"`
 	// BackoffBase doubles with every request, or with every lookup of one, up to BackoffMax.
 	BackoffBase time.Duration
 	BackoffMax  time.Duration

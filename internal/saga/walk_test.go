@@ -76,6 +76,7 @@ func newWalk(t *testing.T, seed uint64, reached map[situation]int) *walk {
 		BackoffBase:          time.Second,
 		BackoffMax:           8 * time.Second,
 	}
+	w.rules.GivesUp = w.rules.Lookup && seed%2 == 0
 	switch w.random.IntN(6) {
 	case 0: // a notice
 		w.rules.UndoNone = true

@@ -66,3 +66,40 @@ func TestPartialOutageNeedsNoOperator(t *testing.T) {
 		})
 	}
 }
+
+// An API fails one order until its attempts have run out, while it serves others. That is no rejection (G10), unless the file
+// has asked Ebb to give up.
+func TestLongPartialOutageParks(t *testing.T) {
+	tests := map[string]struct {
+		api  story.Destination
+		want string
+	}{
+		"idempotent":              {story.Destination{Idempotent: "true"}, "needs-action"},
+		"lookup":                  {story.Destination{Lookup: true}, "needs-action"},
+		"idempotent, with lookup": {story.Destination{Idempotent: "true", Lookup: true}, "needs-action"},
+		"handler with Find":       {story.Destination{Handler: true, Lookup: true}, "needs-action"},
+		"file that gives up":      {story.Destination{Idempotent: "true", Lookup: true, Impatient: true}, "undone"},
+		"handler that gives up":   {story.Destination{Handler: true, Lookup: true, Impatient: true}, "undone"},
+	}
+	s := newSimulator(t)
+	for name, test := range tests {
+		t.Run(name, func(t *testing.T) {
+			api := test.api
+			api.Name = "carrier"
+			api.On = []string{story.Placed}
+			w, err := s.newWorld(t.Context(), 1, story.Project{Destinations: []story.Destination{api}})
+			require.NoError(t, err)
+			play := func(move story.Move) { require.NoError(t, w.play(t.Context(), move)) }
+
+			play(story.Move{Kind: story.Break, What: story.ServerError, Call: story.Call{Order: 1, At: api.Name}, OnlyRequests: true})
+			for order := 1; order == 1 || w.order(1).IsBusy(); order++ {
+				require.Less(t, order, 100, w.run)
+				play(story.Move{Kind: story.Write, What: story.Placed, Call: story.Call{Order: order, Event: 1}})
+				play(story.Move{Kind: story.Wait, For: 2 * time.Minute})
+			}
+			assert.Empty(t, w.run.Failures)
+			assert.Equal(t, test.want, w.order(1).Status, w.run)
+			assert.Empty(t, w.order(1).Ledger)
+		})
+	}
+}

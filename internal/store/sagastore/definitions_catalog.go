@@ -226,6 +226,7 @@ func scanVersion(row pgx.CollectableRow) (*Version, error) {
 	if err := json.Unmarshal(rules, &v.Rules); err != nil {
 		return nil, fmt.Errorf("decode rules of %s version %d: %w", v.Name, v.Version, err)
 	}
+	v.Rules.GivesUp = v.Rules.Lookup && setsMaxAttempts(v.Source)
 	return v, nil
 }
 

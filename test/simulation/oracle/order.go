@@ -216,10 +216,11 @@ func (o *Order) wasRejected(c story.Call) bool {
 	return hasNoRoute || o.Latest(c, Declined) != nil
 }
 
-// mayCountAsRejected is like wasRejected, but includes a call that a lookup has not found.
+// mayCountAsRejected is like wasRejected, but includes a call that a lookup has not found, if its file sets
+// retry.max_attempts. With the default, no number of failures is a rejection (G10).
 func (o *Order) mayCountAsRejected(c story.Call) bool {
 	lookedUp := slices.ContainsFunc(o.Requests, func(r Request) bool { return r.Call == c && r.Purpose == "lookup" })
-	return o.wasRejected(c) || lookedUp && o.Latest(c, Done, Pending) == nil
+	return o.wasRejected(c) || o.file(c).Impatient && lookedUp && o.Latest(c, Done, Pending) == nil
 }
 
 // lastAction returns the latest of the named actions on a call or on its whole event, or the zero Action.
