@@ -46,6 +46,9 @@ type Poller[In, Out any] interface {
 	// It is repeated after any other error or an empty output, and must not have side effects.
 	//
 	// The final output replaces the pending one, so it must include the ID that Undo needs.
+	//
+	// A webhook with the ID of a finished Do causes a Poll too. pending is then the final output if Do was
+	// never pending. Return a [Reject] error only if the work has failed, and not because it was refunded.
 	Poll(ctx context.Context, call Call[In], pending Out) (Out, error)
 }
 
@@ -74,6 +77,8 @@ type UndoPoller[In, Out any] interface {
 	// PollUndo reports how the Undo that returned PendingUndo(id) has ended. It returns nil, a [Reject] error
 	// or [ErrPending]. It is repeated after any other error, and must not have side effects. If Undo returned
 	// ErrPending itself, id is the field "id" of its output, or empty.
+	//
+	// A webhook with the ID of a finished Undo causes a PollUndo too.
 	PollUndo(ctx context.Context, call Call[In], output Out, id string) error
 }
 

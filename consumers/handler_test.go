@@ -74,6 +74,10 @@ func (f *fixture) StoredResponse(context.Context, sagastore.Claimed) (sagastore.
 	return f.stored, nil
 }
 
+func (f *fixture) OtherCalls(context.Context, sagastore.Claimed) ([]sagastore.OtherCall, error) {
+	return nil, nil
+}
+
 func (f *fixture) LatestPendingResponse(ctx context.Context, c sagastore.Claimed) (sagastore.Exchange, error) {
 	return f.StoredResponse(ctx, c)
 }

@@ -180,6 +180,10 @@ func (c *caller) start(from claimSource, claimed []sagastore.Claimed, started ti
 	announceRedos := sync.OnceValue(func() bool { return c.announceRedos(c.calls, claimed, deadline) })
 	for _, m := range claimed {
 		m.Deadline = deadline
+		if m.Recheck != nil {
+			c.attempts.Go(c.stopping, func() { c.recheck(c.calls, m, from) })
+			continue
+		}
 		c.record.open.add(m)
 		c.attempts.Go(c.stopping, func() { c.attempt(c.calls, m, from, announceRedos) })
 	}

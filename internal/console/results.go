@@ -139,7 +139,7 @@ func (c *Console) deliverID(ctx context.Context, in resultInput) (deliveryView, 
 	}
 	user := signin.UserOf(ctx)
 	callback := sagastore.Callback{Dest: in.Destination, VendorID: in.ID, Who: user.Name, Scope: user.Destinations}
-	polled, err := c.Store.Steps.PollNow(ctx, callback, endpoint.HasCallback)
+	polled, err := c.Store.Steps.PollNow(ctx, callback, endpoint.Files{})
 	if err != nil {
 		return deliveryView{}, err
 	}

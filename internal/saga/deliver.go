@@ -24,8 +24,8 @@ var (
 	// ErrTooEarly means that the result must be delivered again later, because a request of the
 	// step has not been sent yet or may still be in flight.
 	ErrTooEarly = errors.New("the destination's response has not been recorded yet")
-	// ErrNoPoll is returned by PollNow for a pending step whose result can only be delivered.
-	ErrNoPoll = errors.New("the pending call has no poll, so its result must be delivered with a payload")
+	// ErrNoPoll is returned by PollNow for a step whose result can only be delivered.
+	ErrNoPoll = errors.New("the call has no poll, so its result must be delivered with a payload")
 )
 
 // Deliver applies the final result of a step's current request, which the destination reported by

@@ -83,7 +83,6 @@ func TestCallback_IDTriggersPoll(t *testing.T) {
 	})
 	v.deliver(webhook, "polling")
 	v.await("1", "CONFIRMED")
-	v.deliver(webhook, "not_pending")
 
 	// The refund's webhook has the ID of the finished payment, and overtakes the refund's response.
 	v.during("POST /payments/pay-1/refunds", func() { v.cancel("1") }, func() {
@@ -92,7 +91,6 @@ func TestCallback_IDTriggersPoll(t *testing.T) {
 	})
 	v.deliver(`{"id":"pay-1"}`, "polling")
 	v.await("1", "CANCELED")
-	v.deliver(webhook, "not_pending")
 	require.Equal(t, []string{
 		"POST /payments", "GET /payments/pay-1", "GET /payments/pay-1", "POST /payments/pay-1/refunds", "GET /refunds/refund-1",
 	}, v.api.targets("1", ""))

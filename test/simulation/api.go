@@ -261,7 +261,7 @@ func (w *world) sendCallback(ctx context.Context, r *record) error {
 		err = w.deliverResult(ctx, r)
 	case "hint":
 		w.tick()
-		_, err = w.Store.Steps.PollNow(ctx, sagastore.Callback{Dest: r.At, VendorID: r.ID, Who: workerName}, endpoint.HasCallback)
+		_, err = w.Store.Steps.PollNow(ctx, sagastore.Callback{Dest: r.At, VendorID: r.ID, Who: workerName}, endpoint.Files{})
 	default:
 		return errImpossible
 	}

@@ -204,7 +204,7 @@ func (c *checkout) changeAccount(ctx context.Context, m story.Move) error {
 		return nil
 	}
 	c.tick()
-	_, err := c.Store.Steps.PollNow(ctx, sagastore.Callback{Dest: "authorize", VendorID: payment, Who: workerName}, endpoint.HasCallback)
+	_, err := c.Store.Steps.PollNow(ctx, sagastore.Callback{Dest: "authorize", VendorID: payment, Who: workerName}, endpoint.Files{})
 	if sagastore.IsRefusal(err) || errors.Is(err, saga.ErrTooEarly) {
 		return nil // a later poll has to find the result
 	}

@@ -3,6 +3,7 @@ package simulation
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -72,6 +73,7 @@ type attempt struct {
 // dueSQL finds Ebb's work in one query, which spares a claim on every queue in every turn.
 const dueSQL = `SELECT 'claim', destination, direction, array_agg(saga_id) FROM ebb.steps
 	WHERE state IN ('READY', 'RESOLVING') AND next_attempt_at <= now() GROUP BY 2, 3
+UNION ALL SELECT 'claim', destination, direction, array_agg(saga_id) FROM ebb.rechecks WHERE due_at <= now() GROUP BY 2, 3
 UNION ALL SELECT 'expire', destination, direction, array_agg(saga_id) FROM ebb.steps
 	WHERE state = 'CALLING' AND lease_until < now() GROUP BY 2, 3
 UNION ALL SELECT 'compensate', '', 'undo', array_agg(id ORDER BY id) FROM ebb.sagas WHERE state = 'FAILING' HAVING count(*) > 0
@@ -205,6 +207,9 @@ func (w *world) takeNextResponse() *attempt {
 func (w *world) record(ctx context.Context, a *attempt) error {
 	w.tick()
 	w.touch(a.result.Saga)
+	if a.result.Recheck != nil {
+		return w.recordRecheck(ctx, a)
+	}
 	w.judgeHealth(a)
 	a.result.Exchange.Duration = w.now.Sub(a.started)
 	a.result.Result.Age = a.result.Exchange.Duration
@@ -216,6 +221,15 @@ func (w *world) record(ctx context.Context, a *attempt) error {
 		w.note(a.call.Order, "Ebb discards the result of the %s", a.call)
 	}
 	return nil
+}
+
+func (w *world) recordRecheck(ctx context.Context, a *attempt) error {
+	err := w.Store.Steps.RecordRecheck(ctx, a.result)
+	if errors.Is(err, saga.ErrFenced) {
+		w.note(a.call.Order, "Ebb discards the recheck of the %s", a.call)
+		return nil
+	}
+	return err
 }
 
 // breakerThreshold is the default of breaker.after.

@@ -19,6 +19,10 @@ func (v versions) LatestPendingResponse(ctx context.Context, c sagastore.Claimed
 	return v.StoredResponse(ctx, c)
 }
 
+func (versions) OtherCalls(context.Context, sagastore.Claimed) ([]sagastore.OtherCall, error) {
+	return nil, nil
+}
+
 func TestAbort_FollowsLatestFile(t *testing.T) {
 	t.Parallel()
 	const polled = vault + `lookup: { url: /find, result: &states [ { succeeded: response.ok }, { pending: response.open } ] }

@@ -38,6 +38,7 @@ type Store interface {
 	// Responses returns the responses that a step can read, from its own saga and from earlier events, by
 	// destination.
 	Responses(ctx context.Context, c sagastore.Claimed) (map[string]sagastore.Response, error)
+	OtherCalls(ctx context.Context, c sagastore.Claimed) ([]sagastore.OtherCall, error)
 }
 
 // StoreOf returns the parts of a saga store that an endpoint reads.
@@ -226,6 +227,8 @@ func (e *Endpoint) attempt(ctx context.Context, c sagastore.Claimed) sagastore.A
 	switch {
 	case t.pinned == nil:
 		return unsendable("the destination file has no such call")
+	case c.Recheck != nil:
+		return e.recheck(ctx, t)
 	case s.Handler || e.cfg.Live.Handler:
 		return e.attemptHandler(ctx, t)
 	case t.isAborting():

@@ -40,10 +40,7 @@ func (e *Endpoint) attemptHandler(ctx context.Context, t target) sagastore.Attem
 	}
 	out := e.result(ctx, t, e.handlerExchange(t, r, started))
 	out.Fault = out.Fault || r.Fault
-	if r.Stack != nil {
-		e.cfg.Logger.ErrorContext(ctx, "handler panicked",
-			"destination", t.Dest, "key", t.Key, "error", out.Result.Reason, "stack", string(r.Stack))
-	}
+	e.logPanic(ctx, t, r.Stack, out.Result.Reason)
 	if t.Polling() {
 		out.VendorID = t.polledVendorID(out, accepted)
 	}
@@ -52,6 +49,13 @@ func (e *Endpoint) attemptHandler(ctx context.Context, t target) sagastore.Attem
 		out.Exchange.Status = http.StatusOK // or the worker would count it as a failure
 	}
 	return out
+}
+
+// logPanic logs the stack of a handler, which is nil unless it has panicked.
+func (e *Endpoint) logPanic(ctx context.Context, t target, stack []byte, reason string) {
+	if stack != nil {
+		e.cfg.Logger.ErrorContext(ctx, "handler panicked", "destination", t.Dest, "key", t.Key, "error", reason, "stack", string(stack))
+	}
 }
 
 // handlerCall returns the arguments for the methods that make or ask about the call of t.

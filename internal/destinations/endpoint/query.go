@@ -26,6 +26,8 @@ type answer struct {
 	// unusable is true if the API itself gave no readable response.
 	unusable bool
 	fault    bool
+	// ruleErr is set if a rule could not be evaluated.
+	ruleErr error
 }
 
 // poll queries the result of a pending request.
@@ -57,15 +59,20 @@ func (e *Endpoint) queryPending(ctx context.Context, t target, accepted render.R
 	if t.poll() == nil {
 		return e.lookup(ctx, t)
 	}
-	scope := t.scope(accepted)
-	scope.Accepted = accepted
-	a := e.query(ctx, t, "poll", t.poll(), scope, func(poll *config.Query, scope render.Scope) classify.Verdict {
+	a := e.query(ctx, t, "poll", t.poll(), t.pollScope(accepted), func(poll *config.Query, scope render.Scope) classify.Verdict {
 		return classify.Poll(poll, scope, func() render.Response { return e.latestPending(ctx, t) })
 	})
 	if a.Outcome == saga.OutcomeParked && t.lookup() != nil {
 		return e.lookup(ctx, t)
 	}
 	return e.queryResult(ctx, t, a)
+}
+
+// pollScope returns what the request of a poll reads.
+func (t target) pollScope(accepted render.Response) render.Scope {
+	scope := t.scope(accepted)
+	scope.Accepted = accepted
+	return scope
 }
 
 // latestPending returns the latest response that has found the request pending. If that cannot be loaded, the
@@ -163,6 +170,7 @@ func (e *Endpoint) query(
 	v := verdict(q, scope)
 	a.Result = v.Result
 	a.record = v.Record
+	a.ruleErr = v.Err
 	a.RetryAfter = x.RetryAfter
 	a.unusable = v.Outcome == saga.OutcomeUnknown && (!x.Response.IsComplete() || x.Status/100 != 2 && !gone)
 	return a

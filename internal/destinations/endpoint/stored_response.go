@@ -347,8 +347,22 @@ func (e *Endpoint) ClassifyPayload(ctx context.Context, step sagastore.OpenStep,
 	return &out, nil
 }
 
-// HasCallback reports whether a call or an undo of v has a callback. v may be nil.
-func HasCallback(v *sagastore.Version) bool {
+// Files implements [sagastore.FileReader].
+type Files struct{}
+
+// HasCallback implements [sagastore.FileReader].
+func (Files) HasCallback(v *sagastore.Version) bool {
+	hasCallback := func(call *config.Call) bool { return call.Callback != nil }
+	return hasCall(v, saga.Do, hasCallback) || hasCall(v, saga.Undo, hasCallback)
+}
+
+// CanPoll implements [sagastore.FileReader].
+func (Files) CanPoll(v *sagastore.Version, dir saga.Direction) bool {
+	return hasCall(v, dir, func(call *config.Call) bool { return call.Poll != nil || call.Lookup != nil })
+}
+
+// hasCall reports whether any route of v has a call in the given direction that matches. v may be nil.
+func hasCall(v *sagastore.Version, dir saga.Direction, matches func(*config.Call) bool) bool {
 	if v == nil {
 		return false
 	}
@@ -356,9 +370,12 @@ func HasCallback(v *sagastore.Version) bool {
 	if err != nil {
 		return true // a newer release registered it, so it may have one
 	}
-	return slices.ContainsFunc(file.Routes, func(r config.Route) bool {
-		return r.Call.Callback != nil || r.Undo != nil && r.Undo.Callback != nil
-	})
+	for route := range file.Routes {
+		if call := file.Call(dir, route); call != nil && matches(call) {
+			return true
+		}
+	}
+	return false
 }
 
 // accepted returns the step's pending response, or the zero Response if it has none.

@@ -215,6 +215,9 @@ func (p *player) record(ctx context.Context, c sagastore.Claimed, result sagasto
 	result.Claimed = c
 	result.Worker = worker
 	dropRealTime(&result)
+	if c.Recheck != nil {
+		return p.Store.Steps.RecordRecheck(ctx, result)
+	}
 	errs, err := p.Store.Steps.Record(ctx, []sagastore.AttemptResult{result})
 	if err != nil {
 		return err

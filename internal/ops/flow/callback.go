@@ -36,7 +36,7 @@ func (p *player) deliver(ctx context.Context, want config.FlowCall) error {
 		err = p.deliverPayload(ctx, want, *request, &got)
 	} else {
 		want.Result = "" // the poll has it
-		_, err = p.Store.Steps.PollNow(ctx, sagastore.Callback{Dest: d.Name, VendorID: request.VendorID, Who: worker}, endpoint.HasCallback)
+		_, err = p.Store.Steps.PollNow(ctx, sagastore.Callback{Dest: d.Name, VendorID: request.VendorID, Who: worker}, endpoint.Files{})
 	}
 	p.calls = append(p.calls, Call{Destination: d.Name, Call: got, step: p.step})
 	if sagastore.IsRefusal(err) {

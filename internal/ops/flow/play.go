@@ -374,9 +374,10 @@ func (p *player) claimDueSteps(ctx context.Context) (claims []sagastore.Claimed,
 	return claims, wereDue, nil
 }
 
-// filledQueues returns the queues that have a step, whether or not it is due.
+// filledQueues returns the queues that have a step or a recheck, whether or not it is due.
 func (p *player) filledQueues(ctx context.Context) ([]queue, error) {
-	const query = "SELECT DISTINCT destination, direction FROM ebb.steps WHERE " + sagastore.QueuedSQL
+	const query = "SELECT DISTINCT destination, direction FROM ebb.steps WHERE " + sagastore.QueuedSQL +
+		" UNION SELECT destination, direction FROM ebb.rechecks"
 	rows, _ := p.Pool.Query(ctx, query) // CollectRows returns the error
 	return pgx.CollectRows(rows, func(row pgx.CollectableRow) (q queue, err error) {
 		var direction string

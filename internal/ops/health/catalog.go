@@ -89,6 +89,7 @@ var catalog = []check{
 	{name: "steps", subject: subjectSagas, run: checkSteps},
 	{name: "missed events", subject: subjectSagas, run: checkMissed, maxAge: time.Minute},
 	{name: "held events", subject: subjectSagas, run: checkHeld},
+	{name: "rechecks", subject: subjectSagas, run: checkRechecks},
 	{name: "retention", subject: subjectSagas, run: describeRetention, maxAge: time.Minute},
 }
 

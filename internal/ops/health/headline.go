@@ -63,6 +63,7 @@ var headlines = map[inspect.Code]wording.Headline{
 	SourceDropsCalls:  {Title: "Calls can be dropped", Detail: "an event of {} can end without a call that it needs"},
 	RolePrivileges:    {Title: "Permission missing", Detail: "Ebb's database role lacks access to {}"},
 	WebhookMissing:    {Title: "Webhook missing", Detail: "{} no longer says where to post outcomes"},
+	RecheckFailing:    {Title: "Webhooks not checked", Detail: "a finished call of {} may have failed since"},
 	EventsMissed:      {Title: "Events missed", Detail: "{} did not receive some events"},
 	EventsHeld:        {Title: "Events on hold", Detail: "recovered events of {} need a decision"},
 

@@ -48,6 +48,8 @@
 //     terminal state or schedules a retry (G5, G6). On shutdown, it returns the step to READY
 //     without counting the attempt (G10). RecordAndClaimNext also claims unblocked steps in the
 //     same transaction.
+//   - [Steps.RecordRecheck] (consumer, compensator) delivers the result of a poll that a webhook about
+//     a finished request has caused.
 //   - [Steps.Expire] (consumer, compensator) marks a step whose lease has expired as in doubt (G3).
 //   - Cancel (compensator) stores a cancel marker for a cancel event and moves the affected sagas
 //     to FAILING.

@@ -53,7 +53,7 @@ BEGIN
 		(engine,   'SELECT, INSERT ON ebb.calls, ebb.events, ebb.outbox, ebb.requests'),
 		(engine,   'SELECT, INSERT, UPDATE ON ebb.cancel_markers, ebb.cancels, ebb.compensation_holds, ebb.dead_letters,
 			ebb.held_events, ebb.offsets, ebb.sagas, ebb.steps'),
-		(engine,   'SELECT, INSERT, UPDATE, DELETE ON ebb.schemas'),
+		(engine,   'SELECT, INSERT, UPDATE, DELETE ON ebb.rechecks, ebb.schemas'),
 		(engine,   'UPDATE (ignored, ignored_at) ON ebb.retention'),
 		(engine,   'UPDATE (unique_hash, is_create) ON ebb.events'), -- for creates that prove to be repeats or extra creates
 		(pipeline, 'UPDATE (payload, body, encrypted, schema_id, amount, currency, customer, search) ON ebb.events'), -- if decoded later

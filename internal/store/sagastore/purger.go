@@ -77,6 +77,7 @@ FROM (
 		WHERE s.aggregate_type = c.aggregate_type AND s.aggregate_id = c.aggregate_id AND NOT ` + purgeable + `)
 ), steps AS (DELETE FROM ebb.steps t USING old WHERE t.saga_id = old.id
 ), requests AS (DELETE FROM ebb.requests r USING old WHERE r.saga_id = old.id
+), rechecks AS (DELETE FROM ebb.rechecks r USING old WHERE r.saga_id = old.id
 ), calls AS (DELETE FROM ebb.calls_default c USING old WHERE c.saga_id = old.id
 ), events AS (DELETE FROM ebb.events e USING old WHERE e.id = old.id
 ) DELETE FROM ebb.sagas s USING old WHERE s.id = old.id`

@@ -137,6 +137,7 @@ const (
 // because the change stream reads them from the WAL. The bounds on their IDs limit the scan.
 // The audit entry of a delivery names the vendor's ID, which is part of a response.
 var eraseCopiesSQL = erasedEventsSQL + `, requests AS (DELETE FROM ebb.requests r USING gone WHERE r.saga_id = gone.id
+), rechecks AS (DELETE FROM ebb.rechecks r USING gone WHERE r.saga_id = gone.id
 ), calls AS (DELETE FROM ebb.calls c USING gone WHERE c.saga_id = gone.id
 ), items AS (UPDATE ebb.operation_items i SET reason = '', answer = NULL,
 		state = CASE state WHEN 'PENDING' THEN 'SKIPPED' ELSE state END

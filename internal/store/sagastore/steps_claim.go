@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/jackc/pgx/v5"
+	"github.com/jackc/pgx/v5/pgtype"
 
 	"github.com/ebbline/ebb/internal/process/failpoint"
 	"github.com/ebbline/ebb/internal/saga"
@@ -102,6 +103,9 @@ type Claimed struct {
 	Resent bool
 	// Aborting indicates that the step's pending request must be aborted. It implies LookingUp.
 	Aborting bool
+	// Recheck is set for the poll of a request that is no longer pending. The step itself is not claimed, and the result
+	// goes to Steps.RecordRecheck. It implies LookingUp.
+	Recheck *Recheck
 	// Redo is set for the undo of a redo, which must not be sent before Compensations.AnnounceRedos has succeeded.
 	Redo *UndoNotice
 	// UndoReason is set for an undo or an abort.
@@ -145,6 +149,8 @@ type ClaimBatch struct {
 	More bool
 	// Next is the time until the next step becomes due, or negative if none is scheduled.
 	Next time.Duration
+
+	hasDueRecheck bool
 }
 
 const (
@@ -178,8 +184,9 @@ const (
 SELECT saga_id, aggregate_type, aggregate_id, pg_try_advisory_xact_lock(lock_key), (SELECT min(next_attempt_at) FROM oldest) FROM named`
 )
 
-var nextDueSQL = `SELECT next_attempt_at, statement_timestamp() FROM (` +
-	earliestAttemptSQL(`destination = $1 AND direction = $2 AND next_attempt_at > statement_timestamp()`) + `) AS earliest`
+// nextDueSQL selects the time of the next step that is not due yet, or of the next recheck, which may be due.
+var nextDueSQL = `SELECT least((` + earliestAttemptSQL(`destination = $1 AND direction = $2 AND next_attempt_at > statement_timestamp()`) +
+	`), ` + nextRecheckSQL + `), statement_timestamp()`
 
 // earliestAttemptSQL returns a query for the earliest next_attempt_at among the steps of both queues that meet a condition.
 func earliestAttemptSQL(condition string) string {
@@ -201,7 +208,7 @@ type candidate struct {
 }
 
 // Claim moves a destination's due steps to CALLING, skipping locked aggregates. A step for which
-// rendering produces no request is resolved or parked immediately.
+// rendering produces no request is resolved or parked immediately. If rechecks are due, it claims only those.
 func (s *Steps) Claim(ctx context.Context, req ClaimRequest) (out ClaimBatch, err error) {
 	if s.catalog.isOutdated(req) {
 		return ClaimBatch{Next: -1}, nil
@@ -210,6 +217,9 @@ func (s *Steps) Claim(ctx context.Context, req ClaimRequest) (out ClaimBatch, er
 		out, err = s.claim(ctx, req, additional)
 		return err
 	})
+	if out.hasDueRecheck {
+		return s.claimRechecks(ctx, req)
+	}
 	return out, err
 }
 
@@ -238,7 +248,7 @@ func (s *Steps) claim(ctx context.Context, req ClaimRequest, additional []loadSc
 		return ClaimBatch{}, fmt.Errorf("claim: find candidates: %w", err)
 	}
 	out.More = len(found)+out.Busy >= req.Limit
-	if len(found) == 0 {
+	if len(found) == 0 || out.hasDueRecheck {
 		u.rollback(ctx)
 		return out, nil
 	}
@@ -263,14 +273,15 @@ func (s *Steps) queueCandidates(b *pgx.Batch, req ClaimRequest, found *[]candida
 	// Query the next due time first. In this order, a step that becomes due between the two queries
 	// is seen by both; in the reverse order, both would miss it.
 	b.Queue(nextDueSQL, req.Destination, req.Direction.String()).QueryRow(func(row pgx.Row) error {
-		var at, now time.Time
-		switch err := row.Scan(&at, &now); {
-		case errors.Is(err, pgx.ErrNoRows):
-			return nil
-		case err != nil:
+		var at pgtype.Timestamptz
+		var now time.Time
+		if err := row.Scan(&at, &now); err != nil {
 			return err
 		}
-		out.Next = at.Sub(now)
+		if at.Valid {
+			out.Next = at.Time.Sub(now)
+			out.hasDueRecheck = out.Next <= 0
+		}
 		return nil
 	})
 	q := queue{req.Destination, req.Direction}

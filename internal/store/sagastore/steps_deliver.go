@@ -168,15 +168,22 @@ func (u *unitOfWork) deliver(ctx context.Context, d *delivery) (saga.Delivery, e
 		return saga.DeliveryDuplicate, nil
 	case h.Redelivered && (h.Stale || outcome == saga.OutcomeRejected || t.State.Terminal()):
 		return saga.DeliveryDuplicate, nil
-	case h.Stale:
-		u.saveConflict(l.agg, d, t, h)
+	}
+	return u.applyDelivery(l.agg, d, t, h, changed)
+}
+
+// applyDelivery applies a final result that Ebb has not seen before. changed reports whether step t has changed since
+// the result was classified.
+func (u *unitOfWork) applyDelivery(a *saga.Aggregate, d *delivery, t *saga.Step, h deliveryHistory, changed bool) (saga.Delivery, error) {
+	if h.Stale {
+		u.saveConflict(a, d, t, h)
 		return saga.DeliveryConflict, nil
 	}
 	if t.Conflict != saga.ConflictOpen { // Deliver may open one, and publishes its description
-		u.reported[stepKey{d.saga, d.dest, d.Dir}] = outcome
+		u.reported[stepKey{d.saga, d.dest, d.Dir}] = d.result.Result.Outcome
 	}
 	was := *t
-	effect, err := l.agg.Deliver(u.env, d.saga, d.dest, d.Dir, d.result.describedResult())
+	effect, err := a.Deliver(u.env, d.saga, d.dest, d.Dir, d.result.describedResult())
 	switch {
 	case errors.Is(err, saga.ErrTooEarly) && was.Pending():
 		return 0, ErrUnverifiable
@@ -187,7 +194,7 @@ func (u *unitOfWork) deliver(ctx context.Context, d *delivery) (saga.Delivery, e
 		u.callData[stepKey{m.Saga, m.Dest, m.Dir}] = callData{m.SpecHash, m.Exchange.Status, m.Content, m.Exchange.Body, m.Undo, m.Route}
 		u.saveResult(m, t, was.State, false)
 	case effect == saga.DeliveryConflict:
-		u.saveConflict(l.agg, d, t, h)
+		u.saveConflict(a, d, t, h)
 	}
 	return effect, err
 }

@@ -18,23 +18,31 @@ import (
 type Polled struct {
 	// Saga has a step with the vendor ID. If steps are polled, it has one of those.
 	Saga saga.ID
-	// Steps counts the steps that are polled. It is zero if no step with the ID is pending.
+	// Steps counts the steps that are polled. It is zero if none with the ID is pending or needs a recheck.
 	Steps int
 }
 
+// FileReader tells PollNow what a version of a destination declares. The version may be nil.
+type FileReader interface {
+	// HasCallback reports whether its responses can have a vendor ID.
+	HasCallback(v *Version) bool
+	// CanPoll reports whether it has a poll or a lookup for a call or an undo.
+	CanPoll(v *Version, dir saga.Direction) bool
+}
+
 // PollNow handles a webhook that reports only that something has changed. It makes the poll of every
-// pending step that has c.VendorID due at once, in either direction. If c.Dest is empty, it does so at
-// all destinations in c.Scope. c.Dir and c.Key are not used. PollNow is idempotent, and is audited like
-// Deliver.
+// pending step that has c.VendorID due at once, in either direction, and queues a recheck of the other
+// requests that have it. If c.Dest is empty, it does so at all destinations in c.Scope. c.Dir and c.Key
+// are not used. PollNow is idempotent, and is audited like Deliver.
 //
 // The error is saga.ErrTooEarly if the webhook must be delivered again, because Ebb does not know the
 // ID or may be about to store a state that precedes the change. The steps that could be polled are
-// polled even then. hasCallback reports whether a version's responses can have a vendor ID.
+// polled even then.
 //
 // Other errors are ErrNoDestination, ErrOutOfScope and saga.ErrNoPoll.
-func (s *Steps) PollNow(ctx context.Context, c Callback, hasCallback func(*Version) bool) (Polled, error) {
+func (s *Steps) PollNow(ctx context.Context, c Callback, files FileReader) (Polled, error) {
 	c.Dir = 0
-	out, err := s.pollNow(ctx, c, hasCallback)
+	out, err := s.pollNow(ctx, c, files)
 	if err != nil {
 		return Polled{}, cmp.Or(s.auditRefusal(ctx, c, out.Saga, err), err)
 	}
@@ -42,7 +50,7 @@ func (s *Steps) PollNow(ctx context.Context, c Callback, hasCallback func(*Versi
 }
 
 // pollNow returns a saga, if one was found, even with an error.
-func (s *Steps) pollNow(ctx context.Context, c Callback, hasCallback func(*Version) bool) (Polled, error) {
+func (s *Steps) pollNow(ctx context.Context, c Callback, files FileReader) (Polled, error) {
 	versions, err := s.definitions.Versions(ctx)
 	if err != nil {
 		return Polled{}, err
@@ -54,7 +62,11 @@ func (s *Steps) pollNow(ctx context.Context, c Callback, hasCallback func(*Versi
 	}
 	r.mayGetID = func(t *saga.Step) bool {
 		pinned := s.catalog.find(t.Dest, t.SpecVersion)
-		return slices.Contains(r.names, t.Dest) && (hasCallback(pinned) || hasCallback(LatestFile(versions, t.Dest)))
+		return slices.Contains(r.names, t.Dest) && (files.HasCallback(pinned) || files.HasCallback(LatestFile(versions, t.Dest)))
+	}
+	r.canPoll = func(t *saga.Step) bool {
+		candidates := []*Version{s.catalog.find(t.Dest, t.SpecVersion), LatestFile(versions, t.Dest), s.catalog.successor(t.Dest)}
+		return slices.ContainsFunc(candidates, func(v *Version) bool { return files.CanPoll(v, t.Dir) })
 	}
 	steps, err := r.findSteps(ctx, s.pool)
 	if err != nil {
@@ -93,6 +105,8 @@ type pollRequest struct {
 	names []string
 	// mayGetID reports whether a response to the step could have the vendor ID.
 	mayGetID func(*saga.Step) bool
+	// canPoll reports whether the step's file has a poll or a lookup.
+	canPoll func(*saga.Step) bool
 }
 
 // stepWithID is a step that has received a vendor ID.
@@ -138,6 +152,7 @@ func (u *unitOfWork) pollNow(ctx context.Context, r pollRequest) (pollResult, er
 		return out, errUnknownVendorID
 	}
 	out.Saga = steps[0].saga
+	lacksPoll := false
 	for _, found := range steps {
 		l := u.aggs[found.aggregate]
 		if l == nil {
@@ -161,11 +176,45 @@ func (u *unitOfWork) pollNow(ctx context.Context, r pollRequest) (pollResult, er
 			out.Saga = found.saga
 			out.Steps++
 		}
+
+		needed, err := u.needsRecheck(ctx, found, r.VendorID)
+		switch {
+		case err != nil:
+			return out, err
+		case !needed:
+		case !r.canPoll(step(l.agg, found.saga, found.dest, found.dir)):
+			lacksPoll = true
+		default:
+			if err := u.queueRecheck(ctx, found.stepKey, r.Callback); err != nil {
+				return out, err
+			}
+			out.Saga = found.saga
+			out.Steps++
+		}
 	}
 	if out.Steps > 0 {
 		return out, r.audit(ctx, u.tx, out.Saga, "polling")
 	}
+	if lacksPoll { // acknowledging the webhook would lose its report
+		out.refusal = cmp.Or(out.refusal, saga.ErrNoPoll)
+	}
 	return out, nil
+}
+
+// needsRecheck reports whether a webhook must cause a recheck of the step's request that has the vendor ID.
+func (u *unitOfWork) needsRecheck(ctx context.Context, found stepWithID, vendorID string) (bool, error) {
+	request, err := loadNamedRequest(ctx, u.tx, found.stepKey, vendorID)
+	if err != nil {
+		return false, err
+	}
+	s := u.aggs[found.aggregate].agg.Find(found.saga)
+	t := s.Step(found.dest, found.dir)
+	if !request.stale {
+		return s.NeedsRecheck(t), nil
+	}
+	// A redo has undone the earlier call, unless that has failed.
+	mayBeUndone := t.Dir == saga.Do && s.Step(t.Dest, saga.Undo) != nil && request.latest != saga.OutcomeRejected
+	return !mayBeUndone && !t.IsNotice(), nil
 }
 
 // awaitsResponse reports whether a step of the aggregate may still become pending with the vendor ID.

@@ -14,7 +14,9 @@ import (
 // one step per queue and index.
 var (
 	dueQueuesSQL = `SELECT q.i, least(due.next_attempt_at, statement_timestamp()),
-	due.next_attempt_at IS NOT NULL AND NOT EXISTS (SELECT FROM ebb.paused_destinations WHERE name = q.destination)
+	(due.next_attempt_at IS NOT NULL OR EXISTS (SELECT FROM ebb.rechecks WHERE destination = q.destination AND direction = q.direction
+		AND due_at <= statement_timestamp() + $3::bigint * interval '1 microsecond'))
+	AND NOT EXISTS (SELECT FROM ebb.paused_destinations WHERE name = q.destination)
 FROM unnest($1::text[], $2::text[]) WITH ORDINALITY AS q (destination, direction, i)
 LEFT JOIN LATERAL (` + earliestAttemptSQL(`destination = q.destination AND direction = q.direction
 	AND next_attempt_at <= statement_timestamp() + $3::bigint * interval '1 microsecond'`) + `

@@ -5,5 +5,5 @@ example: checkout
 moves:
   - {move: place, what: 3ds, order: 1, event: 1}
   - {move: act, what: skip, order: 1, event: 1, at: authorize}
-  - {move: authenticate, order: 1}
+  - {move: authenticate, what: unreported, order: 1}
   - {move: act, what: happened, order: 1, event: 1, at: authorize}

@@ -1,0 +1,244 @@
+package sagastore
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"strings"
+	"time"
+
+	"github.com/jackc/pgx/v5"
+
+	"github.com/ebbline/ebb/internal/process/pgsession"
+	"github.com/ebbline/ebb/internal/saga"
+)
+
+// A webhook about a request that is no longer pending is stored as a row of ebb.rechecks, because the
+// vendor does not repeat what was acknowledged. Claim hands that row to a worker like a poll, and
+// RecordRecheck deletes it together with the effect of the answer. A poll without an answer is repeated
+// for as long as the saga is stored.
+//
+// The row is not part of its step, so that a failing poll cannot delay or park a sound order.
+
+// Recheck is the part of a claim that only a recheck has.
+type Recheck struct {
+	// VendorID is the ID that the webhook has named.
+	VendorID string
+	// Accepted is the response that the poll reads, as it would read a pending one.
+	Accepted Exchange
+	// Stale is set if the step has sent another request since.
+	Stale bool
+
+	claim [16]byte
+	who   string
+}
+
+const (
+	queueRecheckSQL = `INSERT INTO ebb.rechecks (saga_id, destination, direction, vendor_id, who, due_at)
+VALUES ($1, $2, $3, $4, $5, statement_timestamp())
+ON CONFLICT (saga_id, destination, direction, vendor_id) DO UPDATE SET due_at = excluded.due_at, claim = NULL`
+
+	// nextRecheckSQL is an expression for the time at which the queue $1, $2 has a recheck to claim.
+	nextRecheckSQL = `(SELECT min(due_at) FROM ebb.rechecks WHERE destination = $1 AND direction = $2
+	AND NOT EXISTS (SELECT FROM ebb.paused_destinations WHERE name = $1))`
+
+	// A row that still has a claim has lost its worker.
+	claimRechecksSQL = `WITH due AS MATERIALIZED (
+	SELECT saga_id, destination, direction, vendor_id FROM ebb.rechecks
+	WHERE destination = $1 AND direction = $2 AND due_at <= statement_timestamp() ORDER BY due_at LIMIT $3 FOR UPDATE SKIP LOCKED
+)
+UPDATE ebb.rechecks r SET claim = gen_random_uuid(), due_at = statement_timestamp() + $4::interval,
+	failures = failures + (claim IS NOT NULL)::int
+FROM due WHERE (r.saga_id, r.destination, r.direction, r.vendor_id) = (due.saga_id, due.destination, due.direction, due.vendor_id)
+RETURNING r.saga_id, r.vendor_id, r.claim, r.who`
+
+	ofRecheckClaim = ofStep + " AND claim = $4"
+)
+
+// queueRecheck makes a recheck due at once. A poll in progress is fenced, because it may have read the earlier state.
+func (u *unitOfWork) queueRecheck(ctx context.Context, k stepKey, c Callback) error {
+	_, err := u.tx.Exec(ctx, queueRecheckSQL, [16]byte(k.saga), k.dest, k.dir.String(), c.VendorID, sanitize(c.Who))
+	if err != nil {
+		return fmt.Errorf("store recheck: %w", err)
+	}
+	u.ready[queue{k.dest, k.dir}] = true
+	return nil
+}
+
+// claimRechecks claims the due rechecks of a queue. One that cannot be loaded is tried again when its lease expires.
+func (s *Steps) claimRechecks(ctx context.Context, req ClaimRequest) (ClaimBatch, error) {
+	lease := max(req.Lease, req.LookupLease)
+	rows, _ := s.pool.Query(ctx, claimRechecksSQL, req.Destination, req.Direction.String(), req.Limit, lease) // CollectRows returns the error
+	claims, err := pgx.CollectRows(rows, func(row pgx.CollectableRow) (Claimed, error) {
+		c := Claimed{Dest: req.Destination, Dir: req.Direction, Recheck: &Recheck{}}
+		err := row.Scan((*[16]byte)(&c.Saga), &c.Recheck.VendorID, &c.Recheck.claim, &c.Recheck.who)
+		return c, err
+	})
+	if err != nil {
+		return ClaimBatch{}, fmt.Errorf("claim rechecks: %w", err)
+	}
+	out := ClaimBatch{More: true, Next: -1} // steps may be due too
+	if len(claims) == 0 {
+		out.Busy = 1
+	}
+	for _, c := range claims {
+		loaded, err := s.loadRecheck(ctx, c)
+		if err == nil {
+			loaded.Connection = req.Connection
+			out.Claimed = append(out.Claimed, loaded)
+			continue
+		}
+		if errors.Is(err, saga.ErrNoStep) { // the previous release has purged the saga
+			err = deleteRecheck(ctx, s.pool, c)
+		}
+		if err != nil {
+			s.log.ErrorContext(ctx, "failed to load recheck", "saga", c.Saga.String(), "destination", c.Dest, "error", err)
+		}
+		out.Settled++
+	}
+	return out, nil
+}
+
+// loadRecheck completes a claim, so that it describes a poll.
+func (s *Steps) loadRecheck(ctx context.Context, c Claimed) (Claimed, error) {
+	open, err := s.OpenStep(ctx, c.Saga, c.Dest, c.Dir)
+	if err != nil {
+		return c, err
+	}
+	request, err := loadNamedRequest(ctx, s.pool, stepKey{c.Saga, c.Dest, c.Dir}, c.Recheck.VendorID)
+	if err != nil {
+		return c, err
+	}
+	open.LookingUp = true
+	open.Stored = saga.StoredResponse{Kind: saga.Polled}
+	open.Recheck = c.Recheck
+	open.Recheck.Stale = request.stale
+	open.Recheck.Accepted, err = s.keys.decryptExchange(request.accepted, c.Saga)
+	return open.Claimed, err
+}
+
+// RecordRecheck applies the result of a claim that has a Recheck. A success or a rejection is delivered, unless Ebb
+// has seen it before. OutcomePending and OutcomeSkipped only end the recheck. After any other result, it is repeated.
+//
+// The error is saga.ErrFenced if a later poll has replaced this one.
+func (s *Steps) RecordRecheck(ctx context.Context, m AttemptResult) error {
+	needs := []loadScope{{key: m.Aggregate, saga: m.Saga, from: wholeHistory}}
+	return s.transact(ctx, "recheck", needs, func(u *unitOfWork) error {
+		var failures int
+		err := u.tx.QueryRow(ctx, "SELECT failures FROM ebb.rechecks WHERE "+ofRecheckClaim+" FOR UPDATE", m.recheckClaim()...).Scan(&failures)
+		if errors.Is(err, pgx.ErrNoRows) {
+			return saga.ErrFenced
+		}
+		if err != nil {
+			return err
+		}
+		effect, err := u.applyRecheck(ctx, m, failures)
+		switch {
+		case errors.Is(err, saga.ErrTooEarly):
+			return u.postponeRecheck(ctx, m, failures)
+		case err != nil:
+			return err
+		}
+		if err := deleteRecheck(ctx, u.tx, m.Claimed); err != nil {
+			return err
+		}
+		return m.webhook().audit(ctx, u.tx, m.Saga, "polled: "+effect)
+	})
+}
+
+// applyRecheck returns the effect of a result, for the audit log. The error is saga.ErrTooEarly if it takes another poll.
+func (u *unitOfWork) applyRecheck(ctx context.Context, m AttemptResult, failures int) (effect string, err error) {
+	l := u.aggs[m.Aggregate]
+	if l.err != nil {
+		return "", l.err
+	}
+	s := l.agg.Find(m.Saga)
+	t := step(l.agg, m.Saga, m.Dest, m.Dir)
+	if t == nil {
+		return "", saga.ErrNoStep
+	}
+	request, err := loadNamedRequest(ctx, u.tx, stepKey{m.Saga, m.Dest, m.Dir}, m.Recheck.VendorID)
+	if err != nil {
+		return "", err
+	}
+	outcome := m.Result.Outcome
+	name := strings.ToLower(outcome.String())
+	switch {
+	// An undo that overtakes the first poll is as good as earlier than the webhook. One that begins while the polls
+	// are failing must not hide the report.
+	case failures == 0 && !request.stale && !s.NeedsRecheck(t):
+		return "no longer needed", nil
+	case m.Released:
+		return "", saga.ErrTooEarly
+	case outcome == saga.OutcomePending, outcome == saga.OutcomeSkipped:
+		return "no result", nil
+	case outcome != saga.OutcomeSucceeded && outcome != saga.OutcomeRejected:
+		return "", saga.ErrTooEarly
+	case !t.State.Terminal() && t.Epoch != m.Epoch: // the result could finish the step, and may be outdated
+		return "", saga.ErrTooEarly
+	case (outcome == saga.OutcomeSucceeded) == request.isKnownSuccess(t):
+		return name + ": " + saga.DeliveryDuplicate.String(), nil
+	}
+	d := delivery{Callback: m.webhook(), deliveryTarget: deliveryTarget{saga: m.Saga, dest: m.Dest}, result: &m}
+	d.Dir = m.Dir
+	d.step.Claimed = m.Claimed
+	d.step.Stored = saga.StoredResponse{} // the step is not pending
+	delivered, err := u.applyDelivery(l.agg, &d, t, deliveryHistory{Stale: request.stale}, false)
+	if errors.Is(err, ErrUnverifiable) { // the step's own poll decides
+		return "no result", nil
+	}
+	return name + ": " + delivered.String(), err
+}
+
+// maxRecheckBackoff limits the time between two polls of a recheck. The backoff is not that of the file, whose
+// polls may be rare because they only make up for lost webhooks.
+const maxRecheckBackoff = 10 * time.Minute
+
+func (u *unitOfWork) postponeRecheck(ctx context.Context, m AttemptResult, failures int) error {
+	backoff := min(time.Second<<min(failures, 10), maxRecheckBackoff)
+	if !m.Released {
+		failures++
+	}
+	const sql = "UPDATE ebb.rechecks SET claim = NULL, failures = $5, due_at = statement_timestamp() + $6::interval, reason = $7 WHERE " +
+		ofRecheckClaim
+	_, err := u.tx.Exec(ctx, sql, append(m.recheckClaim(), failures, max(backoff, m.Result.RetryAfter), sanitize(m.Result.Reason))...)
+	u.ready[queue{m.Dest, m.Dir}] = true // so that its worker sets a timer
+	return err
+}
+
+func deleteRecheck(ctx context.Context, db pgsession.Execer, c Claimed) error {
+	_, err := db.Exec(ctx, "DELETE FROM ebb.rechecks WHERE "+ofRecheckClaim, c.recheckClaim()...)
+	return err
+}
+
+// recheckClaim returns the parameters of ofRecheckClaim.
+func (c *Claimed) recheckClaim() []any {
+	return []any{[16]byte(c.Saga), c.Dest, c.Dir.String(), c.Recheck.claim}
+}
+
+// webhook returns the delivery that has caused a recheck.
+func (c *Claimed) webhook() Callback {
+	return Callback{Dest: c.Dest, VendorID: c.Recheck.VendorID, Who: c.Recheck.who}
+}
+
+// FailingRechecks describes the rechecks of a destination whose polls keep failing.
+type FailingRechecks struct {
+	Destination string
+	Count       int
+	// The other fields are those of the oldest.
+	Since                              time.Time
+	AggregateType, AggregateID, Reason string
+}
+
+// FindFailingRechecks returns the destinations with a recheck that has had no answer for several polls.
+func FindFailingRechecks(ctx context.Context, db pgsession.Database) ([]FailingRechecks, error) {
+	// CollectRows returns the error.
+	rows, _ := db.Query(ctx, `SELECT DISTINCT ON (destination) destination, count(*) OVER (PARTITION BY destination),
+	reported_at, aggregate_type, aggregate_id, r.reason
+FROM ebb.rechecks r JOIN ebb.sagas s ON s.id = saga_id WHERE failures >= 3 ORDER BY destination, reported_at`)
+	found, err := pgx.CollectRows(rows, pgx.RowToStructByPos[FailingRechecks])
+	if err != nil {
+		return nil, fmt.Errorf("find failing rechecks: %w", err)
+	}
+	return found, nil
+}

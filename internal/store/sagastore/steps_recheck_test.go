@@ -1,0 +1,195 @@
+package sagastore
+
+import (
+	"crypto/rand"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/ebbline/ebb/internal/saga"
+)
+
+// polledFiles says whether all files have a poll.
+type polledFiles bool
+
+func (polledFiles) HasCallback(*Version) bool { return true }
+
+func (f polledFiles) CanPoll(*Version, saga.Direction) bool { return bool(f) }
+
+// answer records a result with a vendor ID for the one due step of pay.
+func (b *testBundle) answer(r saga.Result, vendorID string) {
+	b.t.Helper()
+	claims := b.claim("pay")
+	require.Len(b.t, claims, 1)
+	require.Nil(b.t, claims[0].Recheck)
+	errs, err := b.Steps.Record(b.t.Context(), []AttemptResult{{
+		Claimed: claims[0], Result: r, VendorID: vendorID, Undo: []byte("refund"),
+		Exchange: Exchange{Sent: true, Status: 200, Body: []byte("response " + vendorID)},
+	}})
+	require.NoError(b.t, err)
+	require.NoError(b.t, errs[0])
+}
+
+// paidOrder returns a store in which saga 1 has completed with the payment pay-1.
+func paidOrder(t *testing.T) *testBundle {
+	b := setup(t, pay())
+	b.read("pay", event(1, "OrderCreated", "1", 1))
+	b.answer(succeeded, "pay-1")
+	return b
+}
+
+// webhook delivers a vendor ID, and returns the number of steps that are polled.
+func (b *testBundle) webhook(vendorID string) int {
+	b.t.Helper()
+	polled, err := b.Steps.PollNow(b.t.Context(), byID(vendorID), polledFiles(true))
+	require.NoError(b.t, err)
+	return polled.Steps
+}
+
+func (b *testBundle) claimRecheck() Claimed {
+	b.t.Helper()
+	claims := b.claim("pay")
+	require.Len(b.t, claims, 1)
+	require.NotNil(b.t, claims[0].Recheck)
+	require.True(b.t, claims[0].Polling(), "the request must not be sent again")
+	return claims[0]
+}
+
+// recordRecheck records a poll whose body differs from that of all others.
+func (b *testBundle) recordRecheck(c Claimed, outcome saga.Outcome) error {
+	x := Exchange{Status: 200, Body: []byte(rand.Text())}
+	return b.Steps.RecordRecheck(b.t.Context(), AttemptResult{Claimed: c, Result: saga.Result{Outcome: outcome}, Exchange: x})
+}
+
+// recheck delivers a webhook, and answers its poll.
+func (b *testBundle) recheck(vendorID string, outcome saga.Outcome) {
+	b.t.Helper()
+	require.Equal(b.t, 1, b.webhook(vendorID))
+	c := b.claimRecheck()
+	require.Equal(b.t, "response "+vendorID, string(c.Recheck.Accepted.Body))
+	require.NoError(b.t, b.recordRecheck(c, outcome))
+}
+
+// skipRecheckTimers ends the leases and backoffs of all rechecks.
+func (b *testBundle) skipRecheckTimers() {
+	require.NotEmpty(b.t, b.texts("UPDATE ebb.rechecks SET due_at = now() RETURNING vendor_id"))
+}
+
+func (b *testBundle) undoOrder(refundID string) {
+	b.t.Helper()
+	require.NoError(b.t, b.Operator.CompensateSaga(b.t.Context(), eventID(1), byTester))
+	b.startCompensation()
+	b.answer(saga.Result{Outcome: saga.OutcomeSucceeded}, refundID)
+}
+
+var byTester = Action{Who: "tester", Reason: "checked at the vendor"}
+
+const reportedAsFailed = "recorded as succeeded, now reported as failed"
+
+func TestRecheck_OpensConflictOnlyForNews(t *testing.T) {
+	t.Parallel()
+	b := paidOrder(t)
+	for _, outcome := range []saga.Outcome{saga.OutcomeSucceeded, saga.OutcomePending, saga.OutcomeSkipped} {
+		b.recheck("pay-1", outcome)
+		require.Empty(t, b.view(1).Attention, outcome)
+		require.Empty(t, b.texts("SELECT vendor_id FROM ebb.rechecks"), outcome)
+	}
+
+	b.recheck("pay-1", saga.OutcomeRejected)
+	require.Contains(t, b.view(1).Attention, reportedAsFailed)
+
+	require.NoError(t, b.Operator.DismissConflict(t.Context(), eventID(1), "pay", saga.Do, byTester))
+	b.recheck("pay-1", saga.OutcomeRejected)
+	require.Empty(t, b.view(1).Attention, "a repeated webhook does not reopen the conflict")
+}
+
+func TestRecheck_SurvivesFailedPollsAndCrashes(t *testing.T) {
+	t.Parallel()
+	b := paidOrder(t)
+	b.webhook("pay-1")
+	crashed := b.claimRecheck()
+	require.Empty(t, b.claim("pay"), "it is leased")
+	for range 2 {
+		b.skipRecheckTimers()
+		require.NoError(t, b.recordRecheck(b.claimRecheck(), saga.OutcomeUnknown))
+	}
+	require.Empty(t, b.view(1).Attention)
+	failing, err := FindFailingRechecks(t.Context(), b.pool)
+	require.NoError(t, err)
+	require.Len(t, failing, 1)
+	require.ErrorIs(t, b.recordRecheck(crashed, saga.OutcomeSucceeded), saga.ErrFenced)
+
+	b.skipRecheckTimers()
+	require.NoError(t, b.recordRecheck(b.claimRecheck(), saga.OutcomeRejected))
+	require.Contains(t, b.view(1).Attention, reportedAsFailed)
+}
+
+func TestRecheck_WebhookDuringPollCausesAnother(t *testing.T) {
+	t.Parallel()
+	b := paidOrder(t)
+	b.webhook("pay-1")
+	early := b.claimRecheck()
+	b.webhook("pay-1")
+	require.ErrorIs(t, b.recordRecheck(early, saga.OutcomeSucceeded), saga.ErrFenced)
+	require.NoError(t, b.recordRecheck(b.claimRecheck(), saga.OutcomeRejected))
+	require.Contains(t, b.view(1).Attention, reportedAsFailed)
+}
+
+func TestRecheck_ChecksUndoButNotItsCall(t *testing.T) {
+	t.Parallel()
+	b := paidOrder(t)
+	b.webhook("pay-1")
+	overtaken := b.claimRecheck()
+	b.undoOrder("refund-1")
+	require.NoError(t, b.recordRecheck(overtaken, saga.OutcomeRejected))
+	require.Zero(t, b.webhook("pay-1"))
+	require.Empty(t, b.view(1).Attention)
+
+	b.recheck("refund-1", saga.OutcomeRejected)
+	require.Contains(t, b.view(1).Attention, "pay undo")
+}
+
+func TestRecheck_UndoDoesNotHideEarlierReport(t *testing.T) {
+	t.Parallel()
+	b := paidOrder(t)
+	b.recheck("pay-1", saga.OutcomeUnknown)
+	b.texts("UPDATE ebb.rechecks SET due_at = now() + '1h' RETURNING vendor_id")
+	b.undoOrder("refund-1")
+	b.skipRecheckTimers()
+	require.NoError(t, b.recordRecheck(b.claimRecheck(), saga.OutcomeRejected))
+	require.Contains(t, b.view(1).Attention, reportedAsFailed)
+}
+
+func TestRecheck_TellsRequestsApart(t *testing.T) {
+	t.Parallel()
+	b := paidOrder(t)
+	b.recheck("pay-1", saga.OutcomeRejected)
+	require.NoError(t, b.Operator.AcceptConflict(t.Context(), eventID(1), "pay", saga.Do, nil, byTester))
+	b.recheck("pay-1", saga.OutcomeRejected)
+	require.NoError(t, b.Retry(t.Context(), eventID(1), "pay", saga.Do, byTester))
+	b.answer(succeeded, "pay-2")
+
+	b.recheck("pay-1", saga.OutcomeRejected)
+	b.recheck("pay-2", saga.OutcomeSucceeded)
+	require.Empty(t, b.view(1).Attention)
+	b.recheck("pay-1", saga.OutcomeSucceeded)
+	require.Contains(t, b.view(1).Attention, "a second request is now also reported as succeeded")
+}
+
+func TestRecheck_FindsLateSuccess(t *testing.T) {
+	t.Parallel()
+	b := setup(t, pay())
+	b.read("pay", event(1, "OrderCreated", "1", 1))
+	b.answer(saga.Result{Outcome: saga.OutcomeRejected}, "pay-1")
+	b.recheck("pay-1", saga.OutcomeRejected)
+	require.Empty(t, b.view(1).Attention)
+	b.recheck("pay-1", saga.OutcomeSucceeded)
+	require.Contains(t, b.view(1).Attention, "recorded as failed, now reported as succeeded")
+}
+
+func TestRecheck_RefusesWebhookWithoutPoll(t *testing.T) {
+	t.Parallel()
+	b := paidOrder(t)
+	_, err := b.Steps.PollNow(t.Context(), byID("pay-1"), polledFiles(false))
+	require.ErrorIs(t, err, saga.ErrNoPoll)
+}
