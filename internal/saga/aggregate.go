@@ -24,8 +24,8 @@ type Aggregate struct {
 	//   - all creates, if one is open, compensated or being ingested, or CancelLimit is set
 	//   - for a transition that rejects a create or times it out, all sagas, because it undoes the
 	//     lifecycle
-	//   - for a transition that drops a debt, lets a saga outlive its create, or ends a call without
-	//     an undo during compensation, all sagas; see dropped_call.go
+	//   - for a transition that skips a call with Rules.ParkRejections because of its condition, all
+	//     sagas if Policy.RemovedDestinations is not empty
 	//   - for Ingest, the latest saga that has been sent to the destination under each of its
 	//     names, which may supersede the event
 	//   - for Ingest of a create, all sagas, because any of them may have left an effect
@@ -33,7 +33,7 @@ type Aggregate struct {
 	//   - sagas that outlive their create
 	//   - sagas with a given-up call, and then all sagas if a step may depend on an earlier event
 	//   - for EarlierSuccess, all creates and the saga that it returns
-	//   - for Cancel, MarkRepeat and operator actions, and if HasUndecidedCancel or MayReviveCall is
+	//   - for Cancel, MarkRepeat and operator actions, and if HasUndecidedCancel or MayAskAboutUndo is
 	//     true for the above, all sagas
 	Sagas []*Saga
 	// SeqBase is greater than every Seq assigned so far. It is read from a database sequence under
@@ -61,6 +61,12 @@ type Policy struct {
 	// PivotEvents lists the event types that have Rules.PivotEvent in the latest version of a
 	// destination.
 	PivotEvents []string
+	// RemovedDestinations lists the destinations that were removed, and that no other one has
+	// continued under a new name.
+	RemovedDestinations []string
+	// UnreadDependencies lists the destinations in the Rules.AfterUnread of any version. It says only
+	// which sagas must be loaded; see [Aggregate.MayAskAboutUndo].
+	UnreadDependencies []string
 }
 
 // Saga tracks the execution of the plan for one event of an aggregate.

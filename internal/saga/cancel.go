@@ -71,14 +71,14 @@ func (a *Aggregate) undecided() [][]*Saga {
 // coveredBy returns the running and completed sagas that a cancel with the given limit applies to.
 // It spares those that are meant to follow an earlier cancel, so that canceling twice does not undo
 // a cancellation fee. It also spares a pivot event that arrived after this cancel had undone its
-// create, because nothing is left to keep, and an event whose debt no undo covers.
+// create, because nothing is left to keep, and an event that has been left with an owed call.
 //
 // sagas must be one or more whole lifecycles.
 func (a *Aggregate) coveredBy(sagas []*Saga, limit int64) []*Saga {
 	var covered []*Saga
 	for s, create := range forwardWithCreates(sagas) {
 		missedDecision := s.OutlivesCreate && create != nil && create.CancelLimit == limit
-		if s.precedesCancel(limit) && !s.isMeantToFollowCancelOf(create) && !missedDecision && !a.owesDespiteCancel(s) {
+		if s.precedesCancel(limit) && !s.isMeantToFollowCancelOf(create) && !missedDecision && !s.owesDespiteCancel() {
 			covered = append(covered, s)
 		}
 	}

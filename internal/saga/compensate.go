@@ -98,7 +98,7 @@ func (a *Aggregate) compensate(env Env) (changed bool) {
 		}
 		for _, t := range s.Steps {
 			if t.Dir == Undo && t.State == Waiting && !a.mayAwaitOmitted(t) && yieldLaterUndos(units, s, t, stopAtFirst) {
-				t.resume(env)
+				a.startUndo(env, s, t)
 				changed = true
 			}
 		}

@@ -13,7 +13,7 @@ const (
 	CallReleased                              // it no longer waits behind a parked step
 	CallDropped                               // it was owed, but its event is undone
 	AttemptParks                              // it belongs to a later attempt, which parks because an effect remains
-	CallMayBeOwed                             // it is dropped, and then parks because no undo covers it
+	CallMayBeOwed                             // it is dropped, and then parks because it is owed
 )
 
 // A Consequence is a part of an [Impact] that concerns a given-up call, an undone create, an

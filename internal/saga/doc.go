@@ -59,7 +59,7 @@
 //   - The capture depends on the authorization, so it too waits for the first call to the carrier.
 //     If that call were rejected, the authorization would be voided.
 //
-// # Eleven special cases
+// # Twelve special cases
 //
 // The ordinary order meets none of these cases. Skip the files and fields of one until you need it.
 // Each case's first file begins with its rules.
@@ -94,7 +94,10 @@
 //	Giving up        An operator skips a call or an undo   Step.GivenUp, SentAnyway     give_up.go
 //	                 with SkipStep, or a rejected undo     Step.EffectRemains           stop_undo.go
 //	                 and its dependents with StopUndo.     Step.EffectCertain           later_attempt.go
-//	                                                                                    dropped_call.go
+//
+//	Owed calls       Rules.IsOwed: a later event's call    Saga.OutlivesCreate          dropped_call.go
+//	                 parks rejections and has no undo.     Step.SentByOperator          repaid_undo.go
+//	                                                                                    false_condition.go
 //
 //	Resend and redo  An operator repeats a successful      Step.Doubt SuccessInDoubt    resend.go
 //	                 call with Resend or Redo.             Step.Doubt ResendInDoubt     later_calls.go

@@ -150,7 +150,7 @@ var codes = []saga.ReasonCode{
 	saga.ReasonUnsafeToResend, // stands for all codes of a step that awaits confirmation
 	saga.ReasonRejected, saga.ReasonHeld, saga.ReasonUnmatched, saga.ReasonRepeated, saga.ReasonExtraCreate, saga.ReasonUncompared,
 	saga.ReasonCreateCompensated, saga.ReasonDependencyGivenUp, saga.ReasonRetriesExhausted, saga.ReasonHistoryLost,
-	saga.ReasonLaterCalls, saga.ReasonWrittenDuringRedo, saga.ReasonAfterPartialUndo,
+	saga.ReasonLaterCalls, saga.ReasonWrittenDuringRedo, saga.ReasonAfterPartialUndo, saga.ReasonMayBeRepaid,
 }
 
 // encodeCode returns the 1-based index of the step's code in codes, or 0 if it has no effect within
@@ -217,7 +217,7 @@ func (w *world) encodeStore(out []byte) []byte {
 				bit(s.PivotCancelLimit != 0, 6)|bit(s.OutlivesCreate, 7),
 			bit(s.Cause != "", 0)|bit(s.LostUntil != 0, 1)|bit(s.Kind == saga.ExtraCreate, 2)|bit(s.TimedOut, 3)|bit(s.Kind == saga.Repeat, 4)|
 				bit(s.LostUntil == overdue, 5)|bit(s.CanceledByOperator, 6)|bit(s.PivotCancelByOperator, 7),
-			bit(s.FailedWithCreate && slices.ContainsFunc(w.b.plans[e], w.isLastingDebt), 0)) // no rule reads it for other sagas
+			bit(s.FailedWithCreate && slices.ContainsFunc(w.b.plans[e], w.isOwed), 0)) // no rule reads it for other sagas
 		for _, d := range w.b.plans[e] {
 			for dir := range directions {
 				out = w.encodeStep(out, stepOf(s, d, dir))

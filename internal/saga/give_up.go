@@ -252,34 +252,6 @@ func (a *Aggregate) awaitGivenUpResponse(s *Saga, t *Step) {
 	}
 }
 
-// handleFalseCondition skips a do step that has nothing to send. It parks a call that may be owed
-// instead, because the order would lose that call without anyone deciding so.
-func (s *Saga) handleFalseCondition(t *Step, reason string) {
-	if s.mayBeOwed(t) {
-		t.park(ReasonConditionFalse, "the call may still be owed, but was not sent: "+reason)
-		return
-	}
-	t.skipByCondition(reason)
-}
-
-// mayBeOwed reports whether the saga may need step t whatever its condition says. There are two
-// cases:
-//
-//   - An operator has retried it after a rejection or an undone create, so it may be a debt.
-//   - A redo has undone it. For example, a charge is refunded after its file was switched off.
-func (s *Saga) mayBeOwed(t *Step) bool {
-	mayBeDebt := t.SentByOperator && s.State == Running && (t.Since > 0 || s.OutlivesCreate)
-	wasUndoneForRedo := s.State == Completed && s.Step(t.Dest, Undo) != nil
-	return (mayBeDebt || wasUndoneForRedo) && s.SkipGivesUp(t)
-}
-
-// skipByCondition finishes a do step whose condition is false. Its code lets an operator find the
-// calls that a wrong condition has skipped.
-func (t *Step) skipByCondition(reason string) {
-	t.finish(Skipped, "skipped: "+reason)
-	t.Code = ReasonSkippedByCondition
-}
-
 // Names under which a finished saga is reported if an operator has given up on one of its steps.
 // The state machine treats them as Completed and Compensated.
 const (

@@ -83,7 +83,7 @@ func (a *Aggregate) ApplyWithImpact(env Env, transition func() error) (Impact, e
 		known[w] = true
 	}
 	after, blockers := a.outlook(env)
-	impact := Impact{Consequences: slices.Concat(a.consequencesSince(env, old), a.attemptsParkedSince(old), a.callsUncoveredSince(old))}
+	impact := Impact{Consequences: slices.Concat(a.consequencesSince(env, old), a.attemptsParkedSince(old), a.callsRevivedSince(old))}
 	var added []Work
 	for _, w := range after {
 		if !known[w] {
@@ -166,7 +166,7 @@ func (a *Aggregate) outlook(env Env) (work []Work, blockers map[Work]Blocker) {
 			if t.State.Terminal() || t.State == Parked && t.Dir == Do && s.isForward() {
 				continue
 			}
-			w := s.workOf(t)
+			w := next.workOf(s, t)
 			work = append(work, w)
 			seq[w] = t.Seq
 		}
@@ -187,13 +187,13 @@ func (a *Aggregate) blockers() map[Work]Blocker {
 				continue
 			}
 			if root.do.State == Parked {
-				blockers[root.saga.workOf(root.do)] = root.blocker()
+				blockers[a.workOf(root.saga, root.do)] = root.blocker()
 			}
 			var waiting []undoUnit
 			waiting, free = splitWaiting(free, root)
 			for _, p := range waiting {
 				if p.undo != nil && p.undo.State == Waiting {
-					blockers[p.saga.workOf(p.undo)] = root.blocker()
+					blockers[a.workOf(p.saga, p.undo)] = root.blocker()
 				}
 			}
 		}
@@ -211,7 +211,7 @@ func (p undoUnit) blocker() Blocker {
 }
 
 // workOf describes an unfinished step.
-func (s *Saga) workOf(t *Step) Work {
+func (a *Aggregate) workOf(s *Saga, t *Step) Work {
 	w := Work{Saga: s.ID, Dest: t.Dest, Dir: t.Dir, InDoubt: t.InDoubt(), Compensating: !s.isForward(), asleep: t.Asleep}
 	if t.Dir == Do {
 		w.InDoubt = t.InDoubt() || w.Compensating // otherwise it would have been abandoned
@@ -224,6 +224,8 @@ func (s *Saga) workOf(t *Step) Work {
 		w.Manual = undoRejected
 	case t.State == Parked:
 		w.Manual = t.Reason
+	case t.State == Waiting && s.State == Compensating:
+		w.Manual = a.whyUndoWillAsk(s, t)
 	}
 	return w
 }

@@ -88,6 +88,9 @@ func debts(b *bounds) {
 	b.rules[refund].ParkRejections = true
 }
 
+// paidElsewhere makes the refund run after the authorization without reading its response, like a store credit.
+func paidElsewhere(b *bounds) { b.rules[refund].AfterUnread = []string{"A"} }
+
 // free leaves the capture of the second event with nothing to send.
 func free(b *bounds) { b.skip[1][capture] = true }
 
@@ -223,7 +226,7 @@ func notice(d int) func(*bounds) {
 	}
 }
 
-// A refund that a cancel has dropped needs action if the payment stays in effect.
+// A refund that a cancel has dropped needs action, and so does an undo that it may have repaid.
 func TestLifecycle_RevivesDroppedDebt(t *testing.T) {
 	t.Parallel()
 	returned := func(plan []int, changes ...func(*bounds)) bounds {
@@ -233,15 +236,16 @@ func TestLifecycle_RevivesDroppedDebt(t *testing.T) {
 			b.rules[refund].ParkRejections = true
 			b.rules[refund].UndoNone = true
 		}
-		return lifecycle([][]int{{authorize}, plan}, nil, append(changes, isOwed))
+		return lifecycle([][]int{{authorize}, plan}, nil, append([]func(*bounds){isOwed}, changes...))
 	}
 	checkAll(t, map[string]bounds{
+		"paid elsewhere":      returned([]int{refund}, paidElsewhere, faults(1), resolutions(1), retries(2)),
 		"sent or skipped":     returned([]int{refund}, resolutions(2), retries(1)),
 		"1 fault":             returned([]int{refund}, faults(1), resolutions(1), retries(1)),
 		"compensated again":   returned([]int{refund}, resolutions(1), compensations(1)),
 		"beside another call": returned([]int{label, refund}, resolutions(1), retries(1)),
 		"an operator cancels": returned([]int{refund}, operatorCancels, compensations(1), resolutions(1), retries(1)),
-		"no undo covers it":   returned([]int{refund}, undoNone(authorize), faults(2), compensations(1), retries(1)),
+		"nothing to undo":     returned([]int{refund}, undoNone(authorize), faults(2), compensations(1), retries(1)),
 		"pending at a cancel": returned([]int{refund}, abortable, undoLater, faults(1), resolutions(1), retries(1)),
 	})
 }

@@ -233,6 +233,7 @@ func (w *world) claim(m action) {
 	dir := int(m.dir)
 	// Check the state before the claim.
 	w.checkLaterAttempt(e, d, dir)
+	w.checkRepaidUndo(e, d, dir)
 	why, exemptions := w.claimAllowed(e, d, dir)
 	untimely := w.whyUntimely(e, d, dir)
 	unasked := w.whyUnasked(e, d, dir)

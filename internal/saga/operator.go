@@ -85,7 +85,7 @@ func (a *Aggregate) Retry(env Env, id ID, dest string, dir Direction) error {
 	if t.NeedsNewKey() {
 		t.retireKey()
 	}
-	if t.Code == ReasonAfterPartialUndo { // otherwise it would park again
+	if t.Code == ReasonAfterPartialUndo || t.Code == ReasonMayBeRepaid { // otherwise it would park again
 		t.SentByOperator = true
 	}
 	isSentAnyway := t.Code == ReasonDependencyGivenUp
@@ -119,8 +119,9 @@ func (a *Aggregate) RetryAndPark(env Env, id ID, dest string, dir Direction) err
 	if err := a.Retry(env, id, dest, dir); err != nil {
 		return err
 	}
-	_, t := a.findStep(id, dest, dir)
-	t.SentByOperator = dir == Do
+	if dir == Do {
+		a.Find(id).Step(dest, Do).SentByOperator = true
+	}
 	a.advance(env) // a hold no longer blocks the step
 	return nil
 }
@@ -450,7 +451,9 @@ func (a *Aggregate) ResolveRejected(env Env, id ID, dest string, dir Direction, 
 	t.release()
 	t.clearDoubtByOperator()
 	env.OnHold = nil
-	t.SentByOperator = t.SentByOperator && t.HasPriorSuccess()
+	if dir == Do && !t.HasPriorSuccess() {
+		t.SentByOperator = false
+	}
 	a.reject(env, s, t, OutcomeRejected, reason)
 	a.advance(env)
 	return nil

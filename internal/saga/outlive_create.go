@@ -18,7 +18,7 @@ import "slices"
 //     have not started are decided again without it, and the unsent calls of the others park.
 //   - The service's cancel runs its own steps. After it, so does an event that has only notices,
 //     such as emails; see [Step.IsNotice].
-//   - An event whose owed call was dropped runs again if no undo covers it; see dropped_call.go.
+//   - An event whose owed call was dropped runs again; see dropped_call.go.
 //
 // If the events after a parked one did not wait, a stray shipment would let an edit charge a
 // canceled order.

@@ -207,7 +207,7 @@ func (t *Step) awaitResult(env Env) {
 // Compensation does wait for a debt that has no undo. The refund of a charge pays what is left, so
 // it depends on whether the refund of a return has succeeded.
 func (s *Saga) UndoesLater(t *Step) bool {
-	mayGoOn := t.Abort == AbortUndoLater && !t.isLastingDebt()
+	mayGoOn := t.Abort == AbortUndoLater && !t.isOwed()
 	return mayGoOn && s.State.BeingCompensated() && t.Dir == Do && t.Pending() && !t.IsResent()
 }
 

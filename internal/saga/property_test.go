@@ -101,6 +101,12 @@ func spanEvents(t *rapid.T, b *bounds) {
 		}
 		b.rules[d].PivotEvent = b.rules[d].Pivot && !receivesCreate && rapid.Bool().Draw(t, "pivotEvent")
 		b.rules[d].ParkRejections = !b.rules[d].IgnoreRejections && rapid.IntRange(0, 3).Draw(t, "parkRejections") == 0
+		if b.rules[d].ParkRejections && !b.rules[d].UndoByKey && rapid.Bool().Draw(t, "owed") {
+			b.rules[d].UndoNone = true
+		}
+		if b.rules[d].IsOwed() && rapid.Bool().Draw(t, "unread") {
+			b.rules[d].AfterUnread = b.rules[d].After
+		}
 	}
 }
 

@@ -47,8 +47,8 @@ const (
 	// ReasonDependencyGivenUp marks a step that is parked because it depends on a given-up call.
 	// CodeArg is the destination of that call.
 	ReasonDependencyGivenUp ReasonCode = "dependency_given_up"
-	// ReasonConditionFalse marks a parked step that may be owed, although its retry found nothing
-	// to send.
+	// ReasonConditionFalse marks a parked step that may be owed, although its condition is false.
+	// CodeArg lists the removed destinations whose calls the condition may overlook, if any.
 	ReasonConditionFalse ReasonCode = "condition_false"
 	// ReasonLaterCalls marks a resend, or the undo of a redo, that is parked because a later event may
 	// have replaced or reversed its call. CodeArg lists the destinations of the later calls.
@@ -56,6 +56,9 @@ const (
 	// ReasonWrittenDuringRedo marks a parked call of an event that may name the ID which a redo has
 	// replaced. CodeArg lists the destinations of the redone calls.
 	ReasonWrittenDuringRedo ReasonCode = "written_during_redo"
+	// ReasonMayBeRepaid marks an undo that is parked because an owed call of a later event may have
+	// paid back a part of its call. CodeArg lists the destinations of the owed calls.
+	ReasonMayBeRepaid ReasonCode = "may_be_repaid"
 	// ReasonConditionChanged marks a step that is parked because a deployment has changed whether its
 	// call is made. CodeArg holds a [ConditionQuestion].
 	ReasonConditionChanged ReasonCode = "condition_changed"
@@ -165,7 +168,11 @@ func (c ReasonCode) ParksWholeEvent() bool {
 // if the order wants it. Nothing has failed, so no advice leads with its retry, and an action by
 // filter leaves it out unless the filter names the code.
 func (c ReasonCode) NeedsApproval() bool {
-	return c.ParksWholeEvent() || c.LacksBasis() || c.ConcernsRepeatedCall() || c == ReasonCanceledFirst || c == ReasonConditionFalse
+	switch c {
+	case ReasonCanceledFirst, ReasonConditionFalse, ReasonMayBeRepaid:
+		return true
+	}
+	return c.ParksWholeEvent() || c.LacksBasis() || c.ConcernsRepeatedCall()
 }
 
 // ApprovalCodes returns the codes for which [ReasonCode.NeedsApproval] is true.
@@ -195,7 +202,7 @@ var ReasonCodes = []ReasonCode{
 	ReasonCreateCompensated, ReasonDependencyGivenUp, ReasonConditionFalse, ReasonNoEncryptionKey, ReasonInvalidDelay,
 	ReasonHandlerPanicked, ReasonHandlerTimeout, ReasonAbortFailed, ReasonAddressChanged,
 	ReasonLaterCalls, ReasonWrittenDuringRedo, ReasonConditionChanged, ReasonMissingValue, ReasonAfterPartialUndo,
-	ReasonResponseTooLarge, ReasonRuleTooCostly, ReasonOutOfFiles, ReasonProxyFailed, ReasonProxiedStatus,
+	ReasonResponseTooLarge, ReasonRuleTooCostly, ReasonOutOfFiles, ReasonProxyFailed, ReasonProxiedStatus, ReasonMayBeRepaid,
 }
 
 // Failure is what an attempt got instead of a success. It outlasts the step's Code, which says what

@@ -195,7 +195,7 @@ func (a *Aggregate) handleCallFailure(env Env, s *Saga, t *Step, r Result) {
 	default:
 		switch {
 		case r.Outcome == OutcomeSkipped && t.Dir == Do:
-			s.handleFalseCondition(t, r.Reason)
+			a.handleFalseCondition(s, t, r.Reason)
 		case a.handleRejectedResend(env, t, r):
 		default:
 			a.reject(env, s, t, r.Outcome, r.Reason)

@@ -11,6 +11,9 @@ type Rules struct {
 	// After lists the destinations whose steps must run first. One that is not in the plan refers
 	// to earlier events; see [Aggregate.EarlierSuccess].
 	After []string
+	// AfterUnread lists the destinations in After whose responses the request may not read. Only an
+	// owed call has it; see repaid_undo.go.
+	AfterUnread []string `json:",omitempty"`
 	// Delay postpones the do steps.
 	Delay Delay `json:",omitzero"`
 	// LaterNames lists the names to which the destination has been renamed since this version.

@@ -31,7 +31,7 @@ var shopRules = map[string]*Rules{
 	"restock": {UndoNone: true},
 	"parcel":  {After: []string{"debit"}},
 	"repay":   {After: []string{"parcel"}, ParkRejections: true, UndoNone: true},
-	"rebate":  {After: []string{"ship"}, ParkRejections: true, UndoNone: true},
+	"coupon":  {After: []string{"card"}, AfterUnread: []string{"card"}, ParkRejections: true, UndoNone: true},
 	"credit":  {After: []string{"debit"}, ParkRejections: true, UndoNone: true},
 	"refund":  {After: []string{"fee"}, ParkRejections: true},
 }

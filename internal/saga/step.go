@@ -19,7 +19,8 @@ type Step struct {
 	// first. It blocks no other step until it finishes.
 	Superseded bool
 	// SentByOperator marks a call that an operator has retried, added or replayed. A rejection then
-	// parks the step instead of compensating the saga.
+	// parks the step instead of compensating the saga. It marks an undo if an operator has retried it
+	// despite ReasonMayBeRepaid.
 	SentByOperator bool
 
 	// Claims and retries.

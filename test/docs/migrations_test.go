@@ -35,6 +35,7 @@ var frozen = map[string]string{
 	"ebb/migrations/0015_operation_lanes.sql":        "c129a8df624b6aab",
 	"ebb/migrations/0016_dead_letter_lookups.sql":    "41f5c28494a8bfad",
 	"ebb/migrations/0017_release_0_4.sql":            "bf2f909ffa3fccfe",
+	"ebb/migrations/0018_undone_orders_stay.sql":     "17cbe787a9bbcd6d",
 	"orders/migrations/0001_orders.sql":              "0c107a1054ea7a05",
 	"orders/migrations/0002_schemas.sql":             "17b4a317050a6905",
 	"orders/migrations/0003_schemas_by_registry.sql": "4e7651c47ecf2502",

@@ -70,6 +70,9 @@ func (p *fileParser) run() (*Spec, []yamlfile.Problem) {
 	}
 	p.spec.Rules.Conditional = p.spec.maySkip()
 	p.spec.Rules.ConditionsRead = p.spec.readByConditions()
+	if p.spec.Rules.IsOwed() {
+		p.spec.Rules.AfterUnread = p.spec.unreadByRequests()
+	}
 	return p.spec, p.Problems
 }
 

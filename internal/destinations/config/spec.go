@@ -86,17 +86,44 @@ func (s *Spec) maySkip() bool {
 func (s *Spec) readByConditions() []string {
 	var names []string
 	for _, route := range s.Routes {
-		if route.When == nil {
-			continue
+		if route.When != nil {
+			names = append(names, destinationsRead(route.When)...)
 		}
-		for _, read := range route.When.Paths() {
+	}
+	slices.Sort(names)
+	return slices.Compact(names)
+}
+
+// unreadByRequests returns the destinations that a call may run after without its request reading their responses. Those
+// are the entries of "after" that some route does not read, and the destinations that only conditions read.
+func (s *Spec) unreadByRequests() []string {
+	var unread []string
+	for _, name := range s.Rules.After {
+		readers := 0
+		for _, route := range s.Routes {
+			if slices.Contains(destinationsRead(route.Call.expressions()...), name) {
+				readers++
+			}
+		}
+		isListed := slices.ContainsFunc(s.after, func(n named) bool { return n.name == name })
+		if readers == 0 || isListed && readers < len(s.Routes) {
+			unread = append(unread, name)
+		}
+	}
+	return unread
+}
+
+// destinationsRead returns the destinations whose responses the expressions read. It may repeat a name.
+func destinationsRead(expressions ...*expr.Expr) []string {
+	var names []string
+	for _, e := range expressions {
+		for _, read := range e.Paths() {
 			if read.Variable == expr.From && len(read.Steps) > 0 {
 				names = append(names, read.Steps[0].Name)
 			}
 		}
 	}
-	slices.Sort(names)
-	return slices.Compact(names)
+	return names
 }
 
 // Limits apply to all calls to a destination, in all processes and both directions.

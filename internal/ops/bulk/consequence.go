@@ -47,7 +47,7 @@ func describeConsequence(c saga.Consequence) PlannedStep {
 		step.Reason = "the later attempt is not sent, and will need action, because it could take effect a second time"
 	case saga.CallMayBeOwed:
 		step.Effect = Manual
-		step.Reason = "the call is dropped with its event, but no undo is known to cover it, so it may still be owed and will need action"
+		step.Reason = "the call is not sent, but it may still be owed and will need action"
 	case saga.CallReleased:
 		step.Reason = "it stops waiting, and is sent in its turn"
 	case saga.CallDropped:

@@ -140,7 +140,7 @@ func stepActions(a *saga.Aggregate, env saga.Env, s *saga.Saga, t *saga.Step, la
 		err = nil
 	}
 	add(Retry, retryCommand(a, s, t), err)
-	if err == nil && !t.Pending() && !t.Code.LacksBasis() && t.Code != saga.ReasonWrittenDuringRedo {
+	if err == nil && !t.Pending() && !t.Code.LacksBasis() && t.Code != saga.ReasonWrittenDuringRedo && t.Code != saga.ReasonMayBeRepaid {
 		out[0].Resends = words.noun()
 	}
 	if t.Dir == saga.Undo && t.State == saga.Parked {
@@ -180,7 +180,7 @@ func mostUsefulFirst(actions []AvailableAction, s *saga.Saga, t *saga.Step) []Av
 	if t.Rules.ParkRejections && t.Dir == saga.Do && !obsolete { // the call is owed, like a capture
 		actions = withLast(actions, Skip)
 	}
-	if t.Code.LacksBasis() || t.Code == saga.ReasonConditionFalse {
+	if t.Code.LacksBasis() || t.Code == saga.ReasonConditionFalse || t.Code == saga.ReasonMayBeRepaid {
 		actions = withLast(actions, Retry)
 	}
 	return actions

@@ -91,6 +91,9 @@ func (x *explainer) parkedAdvice(t sagastore.StepView) suggest.Fix {
 	if asksAboutRepeatedCall(t.Step) && x.allows(t, Retry) {
 		return x.writtenDuringRedoAdvice(t)
 	}
+	if t.Code == saga.ReasonMayBeRepaid && !t.InDoubt() && x.allows(t, Retry) && x.allows(t, Manual) {
+		return x.mayBeRepaidAdvice(t)
+	}
 	if slices.ContainsFunc(x.owedCalls, func(owed saga.OwedCall) bool { return owed.Call == t.Step }) {
 		return x.evidence().WithNote("if the " + x.callNoun(t) + " is owed, first make it at the provider yourself; " +
 			"then settle the steps that block it, and record it as manual")
@@ -211,7 +214,7 @@ func (x *explainer) question(t sagastore.StepView) string {
 	case x.leadsWithRetry(t):
 		return "Can the " + x.callNoun(t) + " still succeed?"
 	}
-	return "Does the " + x.noun() + " still need the " + x.callNoun(t) + "?"
+	return x.neededQuestion(t)
 }
 
 // condition returns the case in which an action is right for a parked step.

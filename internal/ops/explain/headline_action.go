@@ -152,6 +152,9 @@ func (w stepWords) retry() (title, description string) {
 	case t.Code == saga.ReasonDependencyGivenUp:
 		return "Send the " + w.noun() + " anyway",
 			"Ebb sends it although the call to " + t.CodeArg + " was given up. It stops again if it needs that call's response."
+	case t.Code == saga.ReasonMayBeRepaid:
+		return "Send the " + w.noun() + " in full",
+			"First check that " + namedDestinations(t) + " has not paid back a part of it. Ebb deducts nothing."
 	case t.Code.IsForConnection():
 		return title, "Restore the earlier address and credential, then retry. Otherwise, Ebb stops again."
 	case t.Code == saga.ReasonWrittenDuringRedo:

@@ -31,7 +31,7 @@ func Notes(sagas ...sagastore.SagaView) []string {
 	if cancelWaits && !headlineSaysSo {
 		notes = append(notes, "A cancel is waiting")
 	}
-	notes = append(notes, coveringUndoNotes(v.Aggregate)...)
+	notes = append(notes, undosBesideNotes(v.Aggregate)...)
 	for _, owed := range v.Aggregate.OwedCalls() {
 		notes = append(notes, "Ebb undoes "+owed.Basis.Dest+" as soon as nothing blocks that. If the call to "+owed.Call.Dest+
 			" is owed and has not been made, first make it at the provider yourself")
@@ -51,20 +51,6 @@ func Notes(sagas ...sagastore.SagaView) []string {
 	notes = append(notes, missingCallNotes(sagas, v)...)
 	notes = append(notes, repeatsNote(sagas, v))
 	return slices.DeleteFunc(notes, func(note string) bool { return note == "" })
-}
-
-// coveringUndoNotes warns of each parked call, such as the refund of a return, that an undo may already pay.
-func coveringUndoNotes(a *saga.Aggregate) []string {
-	var notes []string
-	for _, s := range a.Sagas {
-		for _, t := range s.Steps {
-			if undos := a.CoveringUndos(s, t); len(undos) > 0 {
-				notes = append(notes, "If the call to "+t.Dest+" pays money back, check whether undoing "+wording.List(undos)+
-					" covers it. If so, it is not owed, and making it would pay twice")
-			}
-		}
-	}
-	return slices.Compact(notes)
 }
 
 // handlerMessageNotes quotes the message of each final rejection that a Go handler has given a code, because a headline has

@@ -146,7 +146,7 @@ func TestNotes_WarnOfAnUndoThatMayCoverARefund(t *testing.T) {
 
 	const want = "If the call to payback pays money back, check whether undoing charge covers it. " +
 		"If so, it is not owed, and making it would pay twice"
-	require.Equal(t, []string{want}, coveringUndoNotes(aggregateOf(placed, returned)))
+	require.Equal(t, []string{want}, undosBesideNotes(aggregateOf(placed, returned)))
 	refunded.State = saga.Skipped
-	require.Empty(t, coveringUndoNotes(aggregateOf(placed, returned)))
+	require.Empty(t, undosBesideNotes(aggregateOf(placed, returned)))
 }

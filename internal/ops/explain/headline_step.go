@@ -209,7 +209,9 @@ func (f stepFacts) obstacle(code saga.ReasonCode) wording.Headline {
 	case saga.ReasonDependencyGivenUp:
 		return say(f.title("depends on a given-up call"), name+" runs after "+f.CodeArg+", which an operator gave up on")
 	case saga.ReasonConditionFalse:
-		return say(f.title("may still be owed"), "Ebb sent nothing to "+name+", because its condition is false")
+		return say(f.title("may still be owed"), falseConditionDetail(f.Step))
+	case saga.ReasonMayBeRepaid:
+		return mayBeRepaidHeadline(f.Step)
 	case saga.ReasonLaterCalls:
 		return laterCallsHeadline(f.Step)
 	case saga.ReasonWrittenDuringRedo:

@@ -366,12 +366,9 @@ func (u *unitOfWork) assemble(l *load) {
 		agg.CancelLimit = row.version
 		agg.CancelReason = cmp.Or(row.reason, plainCancelReason)
 	}
-	set := u.store.catalog.sourceSet()
 	for k, a := range u.aggs {
-		source := set.Get(k.Type)
 		a.agg.SeqBase = l.seq
-		a.agg.Policy = saga.Policy{HasCreates: len(source.CreatedBy) > 0, KeepAfterPivot: source.KeepsAfterPivot()}
-		a.agg.Policy.PivotEvents = u.store.catalog.pivotEventsOf(k.Type)
+		a.agg.Policy = u.store.catalog.policyOf(k.Type)
 	}
 	u.attach(l.rows)
 }

@@ -37,23 +37,12 @@ func (l *loaded) needsWholeHistory(s *saga.Saga) bool {
 		return true
 	}
 
-	// Whether a dropped debt parks depends on the calls of earlier events.
-	if s.HasDroppedDebt() && was.head.State != saga.Compensated {
-		return true
+	// A false condition may overlook a call to a removed destination, in any event.
+	isNewlySkipped := func(t *saga.Step) bool {
+		wasSkipped := func(old saga.Step) bool { return old.Dest == t.Dest && old.Code == saga.ReasonSkippedByCondition }
+		return t.Rules.ParkRejections && t.Code == saga.ReasonSkippedByCondition && !slices.ContainsFunc(was.steps, wasSkipped)
 	}
-
-	// Such a debt has just parked, or an event has parked that may uncover one.
-	if s.OutlivesCreate && !was.head.OutlivesCreate {
-		return true
-	}
-
-	// A call that ends during compensation, and has no undo, may uncover the dropped debt of a later event.
-	if !was.head.State.BeingCompensated() {
-		return false
-	}
-	return slices.ContainsFunc(was.steps, func(old saga.Step) bool {
-		return !old.State.Terminal() && s.Step(old.Dest, old.Dir).MayStayWithoutUndo()
-	})
+	return len(l.agg.Policy.RemovedDestinations) > 0 && slices.ContainsFunc(s.Steps, isNewlySkipped)
 }
 
 // reloading runs a transaction, and repeats it with additional scopes while its load is incomplete.

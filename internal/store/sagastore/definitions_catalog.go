@@ -64,10 +64,10 @@ type catalog struct {
 
 	mu             sync.RWMutex
 	revision       int64
-	names          []string              // sorted
-	versions       map[string][]*Version // by name, ascending
-	spanning       map[string]bool       // see Definitions.SpansEvents
-	pivotEvents    map[string][]string   // by source
+	names          []string               // sorted
+	versions       map[string][]*Version  // by name, ascending
+	spanning       map[string]bool        // see Definitions.SpansEvents
+	policies       map[string]saga.Policy // by source; see destinationPolicies
 	sources        sources.Set
 	sourceVersions map[sourceTopic][]sourceVersion
 	withPriorRows  []string // the sources that have rows from before them
@@ -122,7 +122,7 @@ func (c *catalog) refresh(ctx context.Context, from pgsession.Database, stale in
 		c.names = slices.Sorted(maps.Keys(byName))
 		c.versions = byName
 		c.spanning = spanningSources(byName)
-		c.pivotEvents = pivotEventsBySource(byName)
+		c.policies = destinationPolicies(byName)
 		c.sources = set
 		c.revision = revision
 		c.sourceVersions = versionsByTopic(c.ns, set)

@@ -5,9 +5,10 @@ import (
 )
 
 // A step keeps the rules of its own version. This file derives the few things that later versions
-// change about it: the destination's names, and its pivot.
+// change about it: the destination's names, its pivot, and the responses that it leaves unread.
 
-// applyLaterVersions sets Rules.LaterNames and Rules.PivotInLatest in every version.
+// applyLaterVersions sets Rules.LaterNames and Rules.PivotInLatest in every version. It also sets
+// Rules.AfterUnread in those of release 0.3, which did not store it.
 func applyLaterVersions(byName map[string][]*Version) {
 	for name, versions := range byName {
 		last := versions[len(versions)-1]
@@ -24,6 +25,10 @@ func applyLaterVersions(byName map[string][]*Version) {
 		for _, v := range earlier {
 			if file != nil && file.Rules.Pivot && file.sharesEventType(v) {
 				v.Rules.PivotInLatest = true
+			}
+			if file != nil && v.Rules.IsOwed() && v.Rules.AfterUnread == nil {
+				isNew := func(name string) bool { return !slices.Contains(v.Rules.After, name) }
+				v.Rules.AfterUnread = slices.DeleteFunc(slices.Clone(file.Rules.AfterUnread), isNew)
 			}
 		}
 	}
@@ -45,25 +50,6 @@ func renamedVersions(versions []*Version, successor *Version) []*Version {
 func (v *Version) sharesEventType(other *Version) bool {
 	isShared := func(eventType string) bool { return slices.Contains(other.EventTypes, eventType) }
 	return v.Aggregate == other.Aggregate && slices.ContainsFunc(v.EventTypes, isShared)
-}
-
-// pivotEventsBySource returns the event types that have `pivot: event` in a current file.
-func pivotEventsBySource(byName map[string][]*Version) map[string][]string {
-	out := map[string][]string{}
-	for _, versions := range byName {
-		last := versions[len(versions)-1]
-		if !last.Removed && last.Rules.PivotEvent {
-			out[last.Aggregate] = append(out[last.Aggregate], last.EventTypes...)
-		}
-	}
-	return out
-}
-
-// pivotEventsOf returns the value of saga.Policy.PivotEvents for a source.
-func (c *catalog) pivotEventsOf(source string) []string {
-	c.mu.RLock()
-	defer c.mu.RUnlock()
-	return c.pivotEvents[source]
 }
 
 // namesAcrossRenames returns a destination's name, and all that it has had before or since.

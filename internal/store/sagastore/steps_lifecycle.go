@@ -76,13 +76,13 @@ FROM chosen c JOIN ebb.sagas s ON s.id = c.id JOIN ebb.steps t ON t.saga_id = s.
 func (u *unitOfWork) isPartial(k Key) bool { return u.loadedFrom[k] != wholeHistory }
 
 // loadRestIfNeeded loads the rest of an aggregate if any saga of its history may decide what becomes of a cancel,
-// or of a step that depends on a given-up call.
+// of an undo, or of a step that depends on a given-up call.
 func (u *unitOfWork) loadRestIfNeeded(ctx context.Context, k Key) error {
 	if !u.isPartial(k) {
 		return nil
 	}
 	agg := u.aggs[k].agg
-	isNeeded := agg.HasUndecidedCancel() || agg.MayReviveCall() || agg.LacksCall() && u.store.catalog.spansEvents(k.Type)
+	isNeeded := agg.HasUndecidedCancel() || agg.MayAskAboutUndo() || agg.LacksCall() && u.store.catalog.spansEvents(k.Type)
 	if !isNeeded {
 		return nil
 	}

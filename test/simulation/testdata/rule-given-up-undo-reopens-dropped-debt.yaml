@@ -1,4 +1,4 @@
-# Once an operator gives up an undo, the owed call that the cancel has dropped parks, and the operator can send it.
+# The owed call that a cancel has dropped parks, and an operator can send it after giving up an undo.
 seed: 3644600976
 source: {unique_by: {edited: $.ref, returned: once, shipped: $.ref}}
 destinations:

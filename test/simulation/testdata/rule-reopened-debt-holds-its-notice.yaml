@@ -1,4 +1,4 @@
-# The notice of an event that a given-up undo has reopened waits for the call that is owed.
+# The notice of an event that a cancel has left with an owed call waits for that call.
 seed: 3644600976
 source: {unique_by: {edited: $.ref, returned: once, shipped: $.ref}}
 destinations:

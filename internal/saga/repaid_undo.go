@@ -1,0 +1,77 @@
+package saga
+
+import (
+	"slices"
+	"strings"
+)
+
+// An undo may pay back what an owed call already has. For example, a return is paid as store
+// credit, and a cancel then refunds the whole charge.
+//
+// An owed call that reads the earlier call's response is taken to act on that call, as a partial
+// refund names its charge. The destination then knows what is left to undo. One that only runs
+// after the earlier call goes elsewhere, so the undo parks with ReasonMayBeRepaid when its turn
+// comes. An operator sends it in full, settles the difference manually, or skips it.
+
+// MayAskAboutUndo reports whether an undo may come up whose call has been repaid. Any later saga may
+// have made that payment, so all must be loaded.
+func (a *Aggregate) MayAskAboutUndo() bool {
+	isUnread := func(t *Step) bool { return slices.ContainsFunc(a.Policy.UnreadDependencies, t.isNamed) }
+	return slices.ContainsFunc(a.Sagas, func(s *Saga) bool { return s.State != Completed && slices.ContainsFunc(s.Steps, isUnread) })
+}
+
+// startUndo makes an undo step READY now that it is its turn, or parks it if its call may have been
+// repaid.
+func (a *Aggregate) startUndo(env Env, s *Saga, u *Step) {
+	repayments := a.repaymentsOf(s, u)
+	if len(repayments) == 0 {
+		u.resume(env)
+		return
+	}
+	u.park(ReasonMayBeRepaid, describeRepayments(repayments))
+	u.CodeArg = strings.Join(repayments, ", ")
+}
+
+// whyUndoWillAsk returns the reason with which the waiting undo u of s would park, or "".
+func (a *Aggregate) whyUndoWillAsk(s *Saga, u *Step) string {
+	repayments := a.repaymentsOf(s, u)
+	if len(repayments) == 0 {
+		return ""
+	}
+	return describeRepayments(repayments)
+}
+
+func describeRepayments(dests []string) string {
+	return "a later event may already have paid back a part of the call, at " + strings.Join(dests, ", ")
+}
+
+// repaymentsOf returns the destinations of the owed calls that an operator must know of before undo
+// u of s is sent. There are none once an operator has sent it, or it may have been sent before.
+func (a *Aggregate) repaymentsOf(s *Saga, u *Step) []string {
+	if u.SentByOperator || u.hasAttemptInDoubt() {
+		return nil
+	}
+	var dests []string
+	for _, later := range a.Sagas {
+		for _, t := range later.Steps {
+			mayRepay := t.isOwed() && t.mayBeInEffect() && later.runsAfterUnread(t, u)
+			if mayRepay && before(s, later) && a.createOf(later) == a.createOf(s) && !slices.Contains(dests, t.Dest) {
+				dests = append(dests, t.Dest)
+			}
+		}
+	}
+	return dests
+}
+
+// mayBeInEffect reports whether a do step that has no undo has taken effect, or may have.
+func (t *Step) mayBeInEffect() bool {
+	return t.State == Succeeded || t.mayTakeEffect() || t.MayHaveLeftEffect()
+}
+
+// runsAfterUnread reports whether step t of s runs after an earlier event's call to the destination
+// of other, without reading its response.
+func (s *Saga) runsAfterUnread(t, other *Step) bool {
+	return slices.ContainsFunc(t.Rules.AfterUnread, func(name string) bool {
+		return other.isNamed(name) && s.Step(name, Do) == nil
+	})
+}

@@ -1,0 +1,49 @@
+package sagastore
+
+import (
+	"slices"
+
+	"github.com/ebbline/ebb/internal/saga"
+)
+
+// destinationPolicies returns the part of each source's saga.Policy that follows from its destinations. Call it after
+// applyLaterVersions.
+func destinationPolicies(byName map[string][]*Version) map[string]saga.Policy {
+	policies := map[string]saga.Policy{}
+	for name, versions := range byName {
+		last := versions[len(versions)-1]
+		policy := policies[last.Aggregate]
+		switch {
+		case last.Removed && !isRenamed(byName, last):
+			policy.RemovedDestinations = append(policy.RemovedDestinations, name)
+		case !last.Removed && last.Rules.PivotEvent:
+			policy.PivotEvents = append(policy.PivotEvents, last.EventTypes...)
+		}
+		for _, v := range versions {
+			policy.UnreadDependencies = append(policy.UnreadDependencies, v.Rules.AfterUnread...)
+		}
+		slices.Sort(policy.UnreadDependencies)
+		policy.UnreadDependencies = slices.Compact(policy.UnreadDependencies)
+		policies[last.Aggregate] = policy
+	}
+	return policies
+}
+
+// isRenamed reports whether an active destination continues the one that a version removes.
+func isRenamed(byName map[string][]*Version, removal *Version) bool {
+	return slices.ContainsFunc(removal.Rules.LaterNames, func(name string) bool {
+		versions := byName[name]
+		return !versions[len(versions)-1].Removed
+	})
+}
+
+// policyOf returns the policy of a source.
+func (c *catalog) policyOf(name string) saga.Policy {
+	c.mu.RLock()
+	defer c.mu.RUnlock()
+	source := c.sources.Get(name)
+	policy := c.policies[name]
+	policy.HasCreates = len(source.CreatedBy) > 0
+	policy.KeepAfterPivot = source.KeepsAfterPivot()
+	return policy
+}
