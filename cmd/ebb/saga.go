@@ -228,7 +228,7 @@ Examples:
 
   ebb saga cancel booking/77 --yes --wait --reason "guest request"
   ebb saga cancel --destination shipping --step PARKED --dry-run
-  ebb saga cancel --customer c-1 --since 09:00 --until 11:00 --reason "placed by a bot"
+  ebb saga cancel --customer c-1 --since 09:00Z --until 11:00Z --reason "placed by a bot"
   ebb saga cancel --accept-loss --operation 7 --reason "the skipped bookings should stay"`
 }
 
