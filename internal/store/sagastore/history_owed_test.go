@@ -56,7 +56,7 @@ func TestOwedCall_ParksIfItArrivesAfterItsCancel(t *testing.T) {
 
 func TestOwedCall_StaysDroppedInAnOrderThatWasUndoneBeforeTheUpgrade(t *testing.T) {
 	t.Parallel()
-	migration, err := fs.ReadFile(Schema(names.Default).Files, "migrations/0018_undone_orders_stay.sql")
+	migration, err := fs.ReadFile(Schema(names.Default).Files, "migrations/0019_undone_orders_stay.sql")
 	require.NoError(t, err)
 	for want, placed := range map[string]string{"ABANDONED": "COMPENSATED", "PARKED": "COMPENSATING"} {
 		b := setupPaidOrder(t, owedCredit())
