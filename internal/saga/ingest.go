@@ -69,12 +69,20 @@ func (a *Aggregate) enqueue(s *Saga, t *Step) {
 		return
 	}
 
-	// A cancel that canceled no create may have been meant for this one, and written before it by
-	// mistake.
-	isCanceledCreate := func(c *Saga) bool { return c.Kind == Create && c.Version < a.CancelLimit }
-	if s.Kind == Create && a.CancelLimit != 0 && !slices.ContainsFunc(a.Sagas, isCanceledCreate) {
-		t.park(ReasonCanceledFirst, "the aggregate's cancel arrived before this create, and may have been meant for it")
+	if a.followsUnmatchedCancel(s) {
+		t.parkAsCanceledFirst()
 	}
+}
+
+// followsUnmatchedCancel reports whether s is a create, and the aggregate's cancel has canceled
+// none. That cancel may have been meant for s, and written before it by mistake.
+func (a *Aggregate) followsUnmatchedCancel(s *Saga) bool {
+	isCanceledCreate := func(c *Saga) bool { return c.Kind == Create && c.Version < a.CancelLimit }
+	return s.Kind == Create && a.CancelLimit != 0 && !slices.ContainsFunc(a.Sagas, isCanceledCreate)
+}
+
+func (t *Step) parkAsCanceledFirst() {
+	t.park(ReasonCanceledFirst, "the aggregate's cancel arrived before this create, and may have been meant for it")
 }
 
 // supersede stops a step that a later event has overtaken. A notice is dropped, because it needs no

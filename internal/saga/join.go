@@ -31,12 +31,7 @@ func (a *Aggregate) Join(env Env, ev Event, p Planned) error {
 	if a.claimedAfter(s, t) != nil {
 		return ErrSuperseded
 	}
-	if i := slices.IndexFunc(s.Steps, func(other *Step) bool { return other.Code == ReasonUncompared }); i >= 0 {
-		t.park(ReasonUncompared, s.Steps[i].Reason)
-	}
-	if t.State != Parked && a.followsPartialUndo(s) {
-		t.parkAfterPartialUndo()
-	}
+	a.parkIfEventInQuestion(s, t)
 	s.Steps = append(s.Steps, t)
 
 	// The new step may change the saga's fate. For example, a saga with only notices runs after a
@@ -50,6 +45,21 @@ func (a *Aggregate) Join(env Env, ev Event, p Planned) error {
 	a.parkIfWrittenDuringRedo(ev, s, t)
 	a.advance(env)
 	return nil
+}
+
+// parkIfEventInQuestion parks the new step t if an operator has yet to say whether its event should
+// make calls. A replay is no answer to that.
+func (a *Aggregate) parkIfEventInQuestion(s *Saga, t *Step) {
+	uncompared := slices.IndexFunc(s.Steps, func(other *Step) bool { return other.Code == ReasonUncompared })
+	asksAboutCancel := slices.ContainsFunc(s.Steps, func(other *Step) bool { return other.Code == ReasonCanceledFirst })
+	switch {
+	case uncompared >= 0:
+		t.park(ReasonUncompared, s.Steps[uncompared].Reason)
+	case asksAboutCancel, a.followsUnmatchedCancel(s) && !s.hasStarted():
+		t.parkAsCanceledFirst()
+	case a.followsPartialUndo(s):
+		t.parkAfterPartialUndo()
+	}
 }
 
 // JoinNew is like Join, but creates the saga for an event that no destination has received.

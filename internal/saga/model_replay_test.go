@@ -30,11 +30,25 @@ func (w *world) replay(e, d int) {
 	}
 	files := modelFiles{w}
 	why := w.whyOutOfOrder(e, d)
+	mayBeCanceled := w.mayBeCanceledFirst(e)
 	err := w.agg.Replay(w.env(), w.event(e), files.Latest(destNames[d], eventType(e)), files)
 	accepted := w.applied(err, saga.ErrAlreadyCompensated, saga.ErrSuperseded, saga.ErrReplayOutOfOrder)
 	if accepted && why != "" {
 		w.violate("T4: %s is replayed %s", undoUnit{e, d}, why)
 	}
+	if accepted && mayBeCanceled && w.step(e, d, do).State != saga.Parked {
+		w.violate("%s is replayed unasked, although the earlier cancel may have been meant for it", undoUnit{e, d})
+	}
+}
+
+// mayBeCanceledFirst reports whether event e is a create that has made no call, and follows a
+// cancel which precedes every event.
+func (w *world) mayBeCanceledFirst(e int) bool {
+	if w.b.kinds[e] != saga.Create || !w.canceled || w.b.cancel > version(0) {
+		return false
+	}
+	s := w.saga(e)
+	return s == nil || !slices.ContainsFunc(s.Steps, func(t *saga.Step) bool { return t.Epoch > 0 || t.State == saga.Succeeded })
 }
 
 // whyOutOfOrder returns why the missed call of event e to d can no longer or not yet run in its

@@ -58,7 +58,7 @@ const (
 	// lookup and a call interrupted by a worker's death (which has no duration) do not count as
 	// responses, because another call follows. A step being redone stays SUCCEEDED until its undo u
 	// succeeds. A resend has done its part once its step awaits confirmation, with one of the codes $3. So has any
-	// replay once it asks about a later event, with one of the codes $5.
+	// replay once it asks for an approval, with one of the codes $5.
 	// With $4, a rejection is a success: a resolution only lets a call proceed, and a declined card is an ordinary result.
 	// An item has also succeeded once its step is scheduled, because a delay can last for years.
 	stepOutcomesSQL = `UPDATE ebb.operation_items i SET response = x.response, state = x.state, reason = x.reason, blocked = x.blocked
@@ -116,7 +116,7 @@ func (r *Runner) recordStepOutcomes(ctx context.Context, o operation) error {
 		unsafe = saga.UnsafeResendCodes
 	}
 	if o.action.replays() {
-		questions = []saga.ReasonCode{saga.ReasonLaterCalls, saga.ReasonWrittenDuringRedo}
+		questions = saga.ApprovalCodes()
 	}
 	_, err := r.cfg.Pool.Exec(ctx, stepOutcomesSQL, o.id, o.action == Redo, unsafe, o.action == Resolve, questions)
 	return err

@@ -34,8 +34,10 @@ type Released struct {
 	InDoubt bool
 	// AwaitsConfirmation is that of the step.
 	AwaitsConfirmation bool
-	// Question is why the step or the undo of its redo is parked, if saga.ReasonCode.ConcernsRepeatedCall is true.
+	// Question is why the step or the undo of its redo is parked, if saga.ReasonCode.NeedsApproval is true.
 	Question string
+	// DropsPending reports that the transition stops following a request which the destination has accepted.
+	DropsPending bool
 	// ExtraCreate reports that the step's event is a saga.ExtraCreate.
 	ExtraCreate bool
 	// Reclassified is the new outcome of the step's stored response, if that replaced a retry. MissingValue
@@ -144,7 +146,7 @@ func (o *Operator) releaseAll(ctx context.Context, action string, steps []Select
 // questionAt returns Released.Question for a destination of s.
 func questionAt(s *saga.Saga, dest string) string {
 	for _, t := range s.Steps {
-		if t.Dest == dest && t.Code.ConcernsRepeatedCall() {
+		if t.Dest == dest && t.Code.NeedsApproval() {
 			return t.Reason
 		}
 	}
