@@ -36,6 +36,9 @@ var (
 	// ErrNotInDoubt is returned by ResolveNotHappened and ResolveRejected for a step that is known
 	// not to have taken effect.
 	ErrNotInDoubt = errors.New("step is not in doubt")
+	// ErrNoEffect is returned by ResolveHappened for a step whose own request is known not to have
+	// taken effect.
+	ErrNoEffect = errors.New("the request was never sent or had no effect; if you did the work yourself, use `ebb saga record manual`")
 	// ErrDebt is returned by Compensate for a later event with a call that is owed. The order would
 	// stand, and nothing would show that the call is missing.
 	ErrDebt = errors.New("a call is still owed, and undoing the event would hide that; retry it, complete it manually, " +
@@ -128,19 +131,25 @@ func (a *Aggregate) RetryAndPark(env Env, id ID, dest string, dir Direction) err
 
 // ResolveHappened marks a step as succeeded after an operator has verified its effect at the
 // destination. For a do step, undo specifies how to undo it.
+//
+// The finding is about the step's own request, so that request must be able to have had an effect.
+// Otherwise, a charge that was never sent would count as paid, and the goods would ship.
 func (a *Aggregate) ResolveHappened(env Env, id ID, dest string, dir Direction, undoMode UndoMode) error {
 	s, t := a.findStep(id, dest, dir)
 	if t == nil {
 		return ErrNoStep
 	}
-	if t.AsksIfStillNeeded() {
+	switch {
+	case t.AsksIfStillNeeded():
 		return ErrStillNeeded
+	case !s.acceptsSuccess(t):
+		return ErrInProgress
+	case !t.InDoubt() && !t.Unmatched() && !t.HasUnsettledRequest():
+		return ErrNoEffect
 	}
 	// If nothing was resent, the operator has found the success that is on record.
 	found := Result{Outcome: OutcomeSucceeded, UndoMode: undoMode, ResponseChanged: t.Doubt != SuccessInDoubt}
-	if err := a.resolveHappened(env, s, t, found, "an operator confirmed that it took effect"); err != nil {
-		return err
-	}
+	a.resolveAsSucceeded(env, s, t, found, "an operator confirmed that it took effect")
 	a.advance(env)
 	return nil
 }
@@ -173,12 +182,13 @@ func (a *Aggregate) ResolveManually(env Env, id ID, dest string, dir Direction, 
 	if (t.State == Ready || parkedBeforeItsTurn || isOpenUndo) && !a.mayStart(s, t) {
 		return ErrOutOfOrder
 	}
+	if !s.acceptsSuccess(t) {
+		return ErrInProgress
+	}
 
 	leavesOwnRequest := t.HasUnsettledRequest()
 	made := Result{Outcome: OutcomeSucceeded, UndoMode: undoMode, ResponseChanged: true}
-	if err := a.resolveHappened(env, s, t, made, "completed manually: "+reference); err != nil {
-		return err
-	}
+	a.resolveAsSucceeded(env, s, t, made, "completed manually: "+reference)
 	t.CompletedManually = true
 	if leavesOwnRequest {
 		t.LeftRequest = true
@@ -188,14 +198,13 @@ func (a *Aggregate) ResolveManually(env Env, id ID, dest string, dir Direction, 
 	return nil
 }
 
-func (a *Aggregate) resolveHappened(env Env, s *Saga, t *Step, success Result, outcome string) error {
-	if !t.isIdle() && !t.EffectRemains && !s.Lacks(t) {
-		return ErrInProgress
-	}
+// acceptsSuccess reports whether the state of step t lets an operator record it as succeeded.
+func (s *Saga) acceptsSuccess(t *Step) bool { return t.isIdle() || t.EffectRemains || s.Lacks(t) }
+
+func (a *Aggregate) resolveAsSucceeded(env Env, s *Saga, t *Step, success Result, outcome string) {
 	s.giveUpDismissedSteps()
 	a.succeed(env, s, t, success)
 	t.Resolution = outcome
-	return nil
 }
 
 // ResolveNotHappened records that an operator has verified at the destination that an in-doubt step

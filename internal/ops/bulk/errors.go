@@ -31,7 +31,7 @@ var rejections = []error{
 	saga.ErrRedoWithoutUndo, saga.ErrBeingRedone, saga.ErrCallMoved,
 	saga.ErrUndoNotRejected, saga.ErrUndoInDoubt, saga.ErrDependentInDoubt, saga.ErrUndoStarting,
 	saga.ErrConditionChanged, sagastore.ErrConditionsChosen, sagastore.ErrLongerPause, sagastore.ErrOtherPause,
-	saga.ErrStillNeeded, saga.ErrEffectUnknown, ErrBlocked, ErrEmptyPlan, ErrState, ErrStale, ErrChanged,
+	saga.ErrStillNeeded, saga.ErrEffectUnknown, saga.ErrNoEffect, ErrBlocked, ErrEmptyPlan, ErrState, ErrStale, ErrChanged,
 }
 
 func isAnyOf(err error, targets ...error) bool {

@@ -12,6 +12,8 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/jackc/pgx/v5"
+
 	"github.com/ebbline/ebb/internal/destinations/endpoint"
 	"github.com/ebbline/ebb/internal/destinations/render"
 	"github.com/ebbline/ebb/internal/ops/explain"
@@ -188,15 +190,23 @@ func markSucceeded(ctx context.Context, store *sagastore.Store, id saga.ID, dir 
 		return err
 	}
 	resolution, err := resolutionOf(ctx, store, step, r)
-	switch {
-	case err != nil:
+	if err != nil {
 		return err
-	case resolution.UndoMode == saga.UndoBroken && !r.WithoutResponse:
-		return UnusableResponse(r.Response, resolution.MissingValue)
-	case r.Action == explain.Manual:
+	}
+
+	// The step's own refusal comes first, so that nobody looks for the response to a call that was never sent.
+	var unusable error
+	if resolution.UndoMode == saga.UndoBroken && !r.WithoutResponse {
+		unusable = UnusableResponse(r.Response, resolution.MissingValue)
+		by.BeforeCommit = func(context.Context, pgx.Tx, []sagastore.Released) error { return unusable }
+	}
+	if r.Action == explain.Manual {
 		err = store.Operator.ResolveManually(ctx, id, r.Destination, dir, r.Reference, resolution, by)
-	default:
+	} else {
 		err = store.Operator.ResolveHappened(ctx, id, r.Destination, dir, resolution, by)
+	}
+	if errors.Is(err, ErrUnconfirmed) {
+		return unusable // without the store's context
 	}
 	if foreign, ok := errors.AsType[*sagastore.ForeignResponseError](err); ok {
 		return foreign // the console shows its text, which needs no context
