@@ -217,7 +217,7 @@ Prints the steps to undo for each aggregate and asks for confirmation. The opera
 one aggregate at a time until one is undone, then increases the batch size. If the first three fail, or an entire
 later batch fails, the operation stops and skips the rest.
 
-An aggregate that changes after the preview, for example by completing another step, is not canceled. "ebb status" reports
+An aggregate that has a new event or result after the preview, such as a shipment, is not canceled. "ebb status" reports
 it, and any that a stopped operation never reached, until you cancel it again or pass --accept-loss.
 
 The compensator undoes the create event's saga and the later ones. Ebb does not change the service's tables, so the

@@ -68,8 +68,10 @@ type recordHappenedCmd struct {
 
 func (recordHappenedCmd) Help() string {
 	return `Ebb continues without sending it again. If the saga is being undone, or is undone later, Ebb undoes this call too. The
-undo usually needs an ID from the destination's response, so pass that with --response. If you made the call yourself,
-use "ebb saga record manual".
+undo usually needs an ID from the destination's response, so pass that with --response.
+
+The call must be in doubt or pending, or have a response that matches no rule. Ebb refuses one that was never sent, or
+that the destination has declined. If you made the call yourself, use "ebb saga record manual".
 
 Example:
 
@@ -91,6 +93,8 @@ func (recordNotHappenedCmd) Help() string {
 
 Ebb sends the call again, unless its saga is being undone or you have skipped it. If a later event has overtaken the call,
 or it was waiting for your approval, it needs action instead.
+
+A pending call may still succeed, so cancel it at the destination first. Filters without an ID leave it out.
 
 Ebb also sends an undo again, such as a refund. If that needs a new request, the undo waits for "ebb saga retry" instead.
 The preview shows what Ebb would send.

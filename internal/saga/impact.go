@@ -23,6 +23,9 @@ type Impact struct {
 	// do not count, because they were already decided and depend on the progress of other steps.
 	// Neither do blockers.
 	Fingerprint string
+	// History is equal for two transitions if the aggregate had the same events and results before
+	// them. Attempts without a result do not count, so it stays the same during an outage.
+	History string
 }
 
 // Work is a call that an aggregate will make, or something that it leaves to an operator.
@@ -107,7 +110,43 @@ func (a *Aggregate) ApplyWithImpact(env Env, transition func() error) (Impact, e
 		}
 	}
 	impact.Fingerprint = fingerprintOf(added, settled)
+	impact.History = old.historyDigest()
 	return impact, nil
+}
+
+// historyDigest returns an Impact's History. Operations store it.
+func (a *Aggregate) historyDigest() string {
+	facts := []string{fmt.Sprintln("cancel", a.CancelLimit)}
+	for _, s := range a.Sagas {
+		if s.Kind == Repeat {
+			continue
+		}
+		facts = append(facts, fmt.Sprintln(s.ID))
+		for _, t := range s.Steps {
+			if result := t.describeResult(); result != "" {
+				facts = append(facts, fmt.Sprintln(s.ID, t.Dest, t.Dir, t.Since, result))
+			}
+		}
+	}
+	slices.Sort(facts)
+	sum := sha256.Sum256(fmt.Append(nil, facts))
+	return fmt.Sprintf("%x", sum[:12])
+}
+
+// describeResult returns what the destination or an operator has said about the step's request, or
+// "" if neither has. An abandoned step has no result, because Ebb has ended it.
+func (t *Step) describeResult() string {
+	switch {
+	case t.Conflict == ConflictOpen:
+		return "conflict"
+	case t.Pending():
+		return "pending"
+	case t.hasRejection():
+		return Rejected.String()
+	case t.State.Terminal() && t.State != Abandoned:
+		return t.State.String()
+	}
+	return ""
 }
 
 // fingerprintOf returns an Impact's Fingerprint. Operations store it, so it lists the fields of

@@ -165,8 +165,6 @@ func (p *planner) judgeRows(ctx context.Context, reviser *endpoint.Reviser, call
 		return answer{refusal: errOtherID}, nil
 	case row.Action == explain.Happened:
 		return p.sheet.judgeResponse(ctx, reviser, step, row)
-	case isPending && row.Action == explain.NotHappened:
-		return answer{refusal: errStillPending}, nil
 	case !isPending && call.mayBeInFlight:
 		return answer{refusal: errInFlight}, nil
 	}

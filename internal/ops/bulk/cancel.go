@@ -5,6 +5,8 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strconv"
+	"strings"
 
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgxpool"
@@ -38,6 +40,29 @@ func (r *Runner) releaseCancels(ctx context.Context, o operation) error {
 		}
 		return o.recordRelease(ctx, tx, int(done.RowsAffected()))
 	})
+}
+
+// cancelBasis is what the preview of a cancel rests on. Its text is the fingerprint of the cancel's item.
+//
+// The work is not enough. A shipment or a refund that has no undo adds none, but may change the operator's mind.
+type cancelBasis struct {
+	// work and history are the Fingerprint and the History of the cancel's saga.Impact. An item from release 0.3 or earlier
+	// has only work.
+	work, history string
+	// deadLetter is the ID of the undelivered event that the preview has listed, or "0".
+	deadLetter string
+}
+
+func newCancelBasis(impact saga.Impact, undelivered inspect.UndeliveredEvent) cancelBasis {
+	return cancelBasis{work: impact.Fingerprint, history: impact.History, deadLetter: strconv.FormatInt(undelivered.DeadLetter, 10)}
+}
+
+func (b cancelBasis) String() string { return b.work + "/" + b.history + "/" + b.deadLetter }
+
+func parseCancelBasis(fingerprint string) cancelBasis {
+	work, rest, _ := strings.Cut(fingerprint, "/")
+	history, deadLetter, _ := strings.Cut(rest, "/")
+	return cancelBasis{work: work, history: history, deadLetter: deadLetter}
 }
 
 // unsentCancel is a released item that has not been canceled yet.
@@ -79,7 +104,7 @@ type skippedCancel struct {
 
 func (r *Runner) cancel(ctx context.Context, i unsentCancel, by sagastore.Action) (skippedCancel, error) {
 	by.BeforeCommit = i.check
-	err := i.cancel(ctx, r.cfg.Pool, r.cfg.Store.Operator, by)
+	err := i.cancel(ctx, inspect.StatusConfig{Env: r.cfg.Env, Store: r.cfg.Store}, by)
 	switch {
 	case errors.Is(err, saga.ErrAlreadyCompensated): // possibly by this item, before a crash
 		return skippedCancel{}, nil
@@ -92,11 +117,27 @@ func (r *Runner) cancel(ctx context.Context, i unsentCancel, by sagastore.Action
 }
 
 // cancel cancels the item's aggregate, or returns ErrChanged. by.BeforeCommit must call check.
-func (i unsentCancel) cancel(ctx context.Context, pool *pgxpool.Pool, operator *sagastore.Operator, by sagastore.Action) error {
-	if err := i.checkNotRecreated(ctx, pool); err != nil {
+func (i unsentCancel) cancel(ctx context.Context, cfg inspect.StatusConfig, by sagastore.Action) error {
+	if err := i.checkNotRecreated(ctx, cfg.Pool); err != nil {
 		return err
 	}
-	return operator.CancelSaga(ctx, i.Saga, by)
+	if err := i.checkDeadLetters(ctx, cfg); err != nil {
+		return err
+	}
+	return cfg.Store.Operator.CancelSaga(ctx, i.Saga, by)
+}
+
+// checkDeadLetters returns ErrChanged if the aggregate has an undelivered event that the preview did not list.
+func (i unsentCancel) checkDeadLetters(ctx context.Context, cfg inspect.StatusConfig) error {
+	events, err := inspect.UndeliveredEvents(ctx, cfg, []sagastore.Key{i.Key})
+	if err != nil {
+		return err
+	}
+	event, exists := events[i.Key]
+	if exists && parseCancelBasis(i.Fingerprint).deadLetter != strconv.FormatInt(event.DeadLetter, 10) {
+		return fmt.Errorf("cancel %s: %w", i.Key, ErrChanged)
+	}
+	return nil
 }
 
 // checkNotRecreated returns ErrChanged if the aggregate has been created again since the preview.
@@ -114,11 +155,14 @@ func (i unsentCancel) checkNotRecreated(ctx context.Context, pool *pgxpool.Pool)
 	return nil
 }
 
-// check returns ErrChanged unless the cancel has the previewed impact. One that causes no work
-// passes, so that it can be repeated after a crash.
+// check returns ErrChanged unless the aggregate has the previewed history, and the cancel has the previewed impact. A
+// cancel may cause no work instead, so that it can be repeated after a crash.
 func (i unsentCancel) check(_ context.Context, _ pgx.Tx, results []sagastore.Released) error {
 	impact := results[0].Impact
-	if len(impact.Work) > 0 && impact.Fingerprint != i.Fingerprint {
+	previewed := parseCancelBasis(i.Fingerprint)
+	hasOtherWork := len(impact.Work) > 0 && impact.Fingerprint != previewed.work
+	hasOtherHistory := previewed.history != "" && impact.History != previewed.history
+	if hasOtherWork || hasOtherHistory {
 		return fmt.Errorf("cancel %s: %w", i.Key, ErrChanged)
 	}
 	return nil
@@ -138,7 +182,7 @@ func CancelAggregate(ctx context.Context, cfg inspect.StatusConfig, key sagastor
 	for n, item := range items {
 		i := unsentCancel{Saga: item.Saga, Key: key, Fingerprint: item.Fingerprint, Creates: item.Epoch}
 		by.BeforeCommit = i.check
-		cancel := func(by sagastore.Action) error { return i.cancel(ctx, cfg.Pool, cfg.Store.Operator, by) }
+		cancel := func(by sagastore.Action) error { return i.cancel(ctx, cfg, by) }
 		if n == 0 {
 			if err := executeOnce(ctx, cfg.Pool, plan, by, cancel); err != nil {
 				return err

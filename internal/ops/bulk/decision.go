@@ -164,7 +164,7 @@ func (d Decision) Apply(ctx context.Context, cfg inspect.StatusConfig, plan stri
 		return err
 	}
 	by.BeforeCommit = func(_ context.Context, _ pgx.Tx, results []sagastore.Released) error {
-		if results[0].Impact.Fingerprint != items[0].Fingerprint {
+		if fingerprintOf(d.Action, results[0].Impact) != items[0].Fingerprint {
 			return ErrChanged
 		}
 		return nil
@@ -172,6 +172,15 @@ func (d Decision) Apply(ctx context.Context, cfg inspect.StatusConfig, plan stri
 	return executeOnce(ctx, cfg.Pool, plan, by, func(by sagastore.Action) error {
 		return resolve.Apply(ctx, cfg.Store, d.Saga, d.Request, by)
 	})
+}
+
+// fingerprintOf returns what must stay the same between an action's preview and its execution. Undoing a saga is a cancel,
+// so it rests on the aggregate's history too; see cancelBasis.
+func fingerprintOf(action explain.Action, impact saga.Impact) string {
+	if action == explain.Compensate {
+		return impact.Fingerprint + "/" + impact.History
+	}
+	return impact.Fingerprint
 }
 
 // resolveStep applies r to one step, and calls then before the transaction commits.
@@ -198,10 +207,19 @@ func previewResolution(ctx context.Context, store *sagastore.Store, step sagasto
 		result = results[0]
 		return errDryRun
 	})
-	if errors.Is(err, errDryRun) {
+	if !errors.Is(err, errDryRun) {
+		return result, err
+	}
+	if r.Action != explain.NotHappened {
 		return result, nil
 	}
-	return result, err
+	v, err := store.Views.SagaOf(ctx, step.Saga)
+	if err != nil {
+		return result, err
+	}
+	t := v.FindStep(step.Dest, step.Dir)
+	result.DropsPending = t != nil && t.Pending()
+	return result, nil
 }
 
 // simulateResolutions returns the result of resolving each of the steps.
@@ -226,6 +244,10 @@ func (p *planner) simulateResolution(ctx context.Context, step sagastore.Selecte
 	result, err := previewResolution(ctx, p.cfg.Store, step, answer.Request)
 	if refusal := refusalOf(err); refusal != nil {
 		return sagastore.Released{SelectedStep: step, Err: refusal}, nil
+	}
+	// A provider's report lacks the payments that are still pending, so only a check of the order itself can tell.
+	if result.DropsPending && p.predicate.ID == "" {
+		return sagastore.Released{SelectedStep: step, Err: errStillPending}, nil
 	}
 	return result, err
 }

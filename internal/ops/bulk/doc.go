@@ -10,6 +10,7 @@
 //
 // A preview applies the transition and discards it. Each item keeps the fingerprint of its
 // saga.Impact, which must be the same when the transition is applied under the aggregate's lock.
+// A cancel also requires its aggregate to have no new event or result.
 //
 // Comparing a count or a hash of the selection instead would keep failing while new orders arrive.
 // A fingerprint of a saga's whole state would change with every poll.
@@ -42,6 +43,8 @@
 // # Invariants
 //
 //   - Only previewed items are affected. Every filter is applied or rejected.
+//   - A filter decides nothing that an order's own page would ask about, unless it names the
+//     question. See approval.go.
 //   - A lane fails if its first three items fail, or if a later batch fails without any success.
 //     It then releases nothing, and neither does a lane that shares a destination with it. The
 //     operation stops once no other lane has items to release. Another retry starts with the

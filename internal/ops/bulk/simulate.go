@@ -46,7 +46,7 @@ func (p *planner) add(ctx context.Context, results []sagastore.Released) error {
 	var causes []sagastore.SelectedStep // of each step
 	planned := map[inspect.Call]*sagastore.CorrectedUndo{}
 	for _, r := range results {
-		p.fingerprints[r.SelectedStep] = r.Impact.Fingerprint
+		p.fingerprints[r.SelectedStep] = fingerprintOf(p.resolution.Action, r.Impact)
 		p.awaited[r.SelectedStep] = p.action.awaitedDestinations(r)
 		if slices.ContainsFunc(r.Impact.Work, isDecision) {
 			p.plan.AsksForDecision = true
@@ -85,9 +85,14 @@ func (p *planner) describeResult(r sagastore.Released) []PlannedStep {
 		steps = append(steps, p.describeItem(r))
 	}
 	for _, w := range r.Impact.Work {
-		if !p.describes(r, w) {
-			steps = append(steps, describeWork(w))
+		if p.describes(r, w) {
+			continue
 		}
+		step := describeWork(w)
+		if r.DropsPending && step.Effect == Call && w.Saga == r.Saga && w.Dest == r.Dest {
+			step.Reason = reasonSecondRequest
+		}
+		steps = append(steps, step)
 	}
 	for _, w := range r.Impact.Remaining {
 		// Whoever skips an undo must see the refund that follows, even if another step delays it too.
@@ -108,6 +113,8 @@ func (p *planner) repeatsCreate(r sagastore.Released) bool {
 
 const reasonExtraCreate = "the aggregate was already created, so this makes the create's call a second time"
 
+const reasonSecondRequest = "it is sent a second time, so it can take effect twice unless the first request has ended"
+
 const reasonUnsafeResend = "a resend could take effect twice, so it will need action until you answer whether the destination has it"
 
 func (p *planner) describeItem(r sagastore.Released) PlannedStep {
@@ -127,6 +134,8 @@ func (p *planner) describeItem(r sagastore.Released) PlannedStep {
 		entry.Reason = reasonUnsafeResend
 	case p.repeatsCreate(r):
 		entry.Reason = reasonExtraCreate
+	case r.DropsPending:
+		entry.Reason = r.Dest + " has accepted the request and may still process it, but Ebb counts it as not processed; first cancel it there"
 	case p.resolves() && r.Dir == saga.Undo:
 		entry.Reason = "the undo " + p.answerFor(r.SelectedStep).Verdict()
 	case p.resolves():

@@ -189,6 +189,9 @@ func (w stepWords) afterNotHappened() string {
 	switch t := w.step; {
 	case t.EffectRemains:
 		return "Ebb stops reporting that it may be in effect, and does not send it again."
+	case t.Pending():
+		return t.Dest + " has accepted the " + w.noun() + " and may still process it, so cancel it there. " +
+			"Ebb stops waiting for its result, and a second " + w.noun() + " can take effect beside it."
 	case t.AwaitsConfirmation():
 		return "Ebb discards the earlier success, and sends the same request again if it is still needed."
 	case t.HasPriorSuccess():

@@ -10,6 +10,8 @@ import (
 
 // UndeliveredEvent is an event of an aggregate that is an open dead letter.
 type UndeliveredEvent struct {
+	// DeadLetter is the ID of its dead letter.
+	DeadLetter int64
 	// Type is empty if it is unknown.
 	Type     string
 	Headline wording.Headline
@@ -27,7 +29,9 @@ func UndeliveredEvents(ctx context.Context, cfg StatusConfig, keys []sagastore.K
 	events := map[sagastore.Key]UndeliveredEvent{}
 	for _, key := range keys {
 		if event, exists := found[key]; exists {
-			events[key] = UndeliveredEvent{Type: event.eventType, Headline: event.headline(), Reason: event.Reason, Fix: event.Advice()}
+			events[key] = UndeliveredEvent{
+				DeadLetter: event.ID, Type: event.eventType, Headline: event.headline(), Reason: event.Reason, Fix: event.Advice(),
+			}
 		}
 	}
 	return events, nil
