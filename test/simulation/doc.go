@@ -2,9 +2,9 @@
 // docs/limits.md. `make simulate` runs it, and CONTRIBUTING.md says what to do about a failure.
 //
 // A seed decides a project and up to 30 orders: what the service writes, how the APIs answer, what is delayed, and
-// which offers the operator takes. [Simulator.Explore] makes those moves against the real store, endpoints, advice and
-// previews, from one goroutine and under a virtual clock. After each move, package oracle judges the orders that have
-// changed. [Simulator.Shrink] reduces a failure to a short story, which [Simulator.Play] replays without the generator.
+// what the operator does, to one order or by filter. [Simulator.Explore] makes those moves against the real store, endpoints,
+// advice and previews, from one goroutine and under a virtual clock. After each move, package oracle judges the orders that
+// have changed. [Simulator.Shrink] reduces a failure to a short story, which [Simulator.Play] replays without the generator.
 //
 // A generated story has comments that say what Ebb did, which stop being true once the fault is fixed. To keep the story
 // in testdata, replace them with a header: a comment of one sentence, at the top of the file, that says what it proves.

@@ -283,6 +283,11 @@ func (g *generator) operate(ctx context.Context, o *order) error {
 	if err := g.w.play(ctx, g.preparations(o, e)...); err != nil {
 		return err
 	}
+	if parked := parkedCalls(e); len(parked) > 0 && g.percent(15) {
+		c := pick(g.dice, parked...)
+		action := pick(g.dice, "retry", "retry", "retry", "happened", "not-happened", "skip")
+		return g.w.play(ctx, story.Move{Kind: story.ActAll, What: action, Call: story.Call{At: c.At, Undo: c.Undo}})
+	}
 	offers, err := g.w.offersFor(ctx, o, e)
 	if err != nil {
 		return err

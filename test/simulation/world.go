@@ -183,6 +183,8 @@ func (w *world) makeMove(ctx context.Context, m story.Move) error {
 		return w.readStatus(ctx)
 	case story.Act:
 		return w.act(ctx, m)
+	case story.ActAll:
+		return w.actByFilter(ctx, m)
 	case story.Calm:
 		return w.calm(ctx)
 	case story.Close:

@@ -51,6 +51,34 @@ func (o *Order) stakeOf(step Step) string {
 	return ""
 }
 
+// questionCodes lists the codes of the steps whose page asks whether the order wants them at all.
+var questionCodes = []string{
+	"canceled_first", "uncompared", "extra_create", "after_partial_undo", "create_compensated", "dependency_given_up",
+	"condition_false", "condition_changed", "later_calls", "written_during_redo",
+}
+
+// CheckSelection checks that an action whose filter names only a destination may take a step of the order. It must
+// not answer what the order's page would ask, or record what Ebb knows to be untrue.
+func (o *Order) CheckSelection(offer Offer) *Violation {
+	code := o.Step(offer.Call).Code
+	wasSent := slices.ContainsFunc(o.Requests, func(r Request) bool { return r.Call == offer.Call })
+	var isWrong bool
+	switch offer.Action {
+	case "retry":
+		isWrong = slices.Contains(questionCodes, code)
+	case "skip": // a changed condition is a question about the files, and a skip gives up the call under either
+		isWrong = slices.Contains(questionCodes, code) && code != "condition_changed"
+	case "happened":
+		isWrong = !wasSent && code != "worker_crashed" || code == "rejected" && o.Latest(offer.Call, Done) == nil
+	case "not-happened":
+		isWrong = code == "pending_timeout"
+	}
+	if isWrong {
+		return o.Violation("T5/taken-by-filter/"+offer.Action, "%s by filter takes the %s, whose code is %s", offer.Action, offer.Call, code)
+	}
+	return nil
+}
+
 // CheckPreview checks that the latest action has done what its preview said (T5). Ebb must have been free to do all
 // the work that was due.
 func (o *Order) CheckPreview() *Violation {

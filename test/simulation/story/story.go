@@ -108,6 +108,7 @@ const (
 const (
 	Look    Kind = "look"    // reads an order's advice and offers
 	Act     Kind = "act"     // previews and confirms the action What, if it is offered and is no lie
+	ActAll  Kind = "act-all" // takes the action What by a filter for the parked steps at a destination, if it is no lie
 	Status  Kind = "status"  // reads `ebb status`
 	Edit    Kind = "edit"    // applies a file with the change What: "correct", "when", "delay" or "no-delay"
 	Pause   Kind = "pause"   // pauses a destination
