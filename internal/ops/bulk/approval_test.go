@@ -83,6 +83,24 @@ func TestRetry_LeavesOutACreateThatFollowsItsCancel(t *testing.T) {
 	r.requireCompletedBy("{ wait: 1s, " + charged + " }")
 }
 
+// The cancel turns the rejected call into a question, without another attempt.
+func TestRetry_SkipsACallThatNeedsApprovalSinceThePreview(t *testing.T) {
+	t.Parallel()
+	r := newPayShop(t, nil)
+	r.Play("1", wording.NeedsAction, "{ event: placed, "+charged+" }", "{ event: shipped, calls: [{ destination: ship, result: rejected }] }")
+	plan := r.plan(Selection{Action: Retry, Filter: inspect.Filter{Step: inspect.StepParked}})
+	require.Equal(t, 1, plan.Items)
+	r.Play("1", wording.NeedsAction, "{ event: canceled, calls: [{ destination: pay, call: undo, response: { status: 200 } }] }")
+
+	id, err := Start(t.Context(), r.Pool, plan.ID, by)
+	require.NoError(t, err)
+	runUntilIdle(t, r.runner)
+	progress, err := GetProgress(t.Context(), r.Pool, r.Store, id)
+	require.NoError(t, err)
+	require.Equal(t, 1, progress.Skipped)
+	r.Play("1", wording.NeedsAction, noCalls)
+}
+
 func TestReplay_AsksAboutACreateThatFollowsItsCancel(t *testing.T) {
 	t.Parallel()
 	r := newPayShop(t, nil)

@@ -54,7 +54,7 @@ func (o *Order) stakeOf(step Step) string {
 // questionCodes lists the codes of the steps whose page asks whether the order wants them at all.
 var questionCodes = []string{
 	"canceled_first", "uncompared", "extra_create", "after_partial_undo", "create_compensated", "dependency_given_up",
-	"condition_false", "condition_changed", "later_calls", "written_during_redo",
+	"condition_false", "condition_changed", "later_calls", "written_during_redo", "may_be_repaid",
 }
 
 // CheckSelection checks that an action whose filter names only a destination may take a step of the order. It must
