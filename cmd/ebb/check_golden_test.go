@@ -83,7 +83,7 @@ func TestCheck_WarnsOnUnknownEventType(t *testing.T) {
 	require.Regexp(t, `x.yaml:2:1: .* needs unique_by for OrderCreate, .*did you mean "OrderCreated"`, stderr)
 
 	require.NoError(t, os.WriteFile(filepath.Join(dir, "x.yaml"), []byte(misspelled+"on_rejected: ignore\n"), 0o600))
-	status, stdout, _ := ebb(t, "check", dir)
-	require.Equal(t, exitOK, status, "a notice needs no rule")
-	require.Contains(t, stdout, `x.yaml:2:1: unknown event type "OrderCreate" (did you mean "OrderCreated"?)`)
+	status, _, stderr = ebb(t, "check", dir)
+	require.Equal(t, exitUsage, status, "the notice would never be sent")
+	require.Contains(t, stderr, `x.yaml:2:1: unknown event type "OrderCreate" (did you mean "OrderCreated"?`)
 }

@@ -67,13 +67,11 @@ func CheckSource(s *config.Spec, known sources.Set) error {
 }
 
 // Warnings returns the settings of s that are valid but should be reviewed. set holds the project's destinations.
-// An event type that looks misspelled is not an error by itself, because a source file need not list the types of notices.
 func Warnings(s *config.Spec, set []*config.Spec, known sources.Set) []yamlfile.Problem {
 	warnings := slices.Concat(s.Warnings, slowNoticeWarnings(s, set))
 	source := known.Get(s.Aggregate)
 	warnings = append(warnings, delayWarnings(s, set, source.Spec)...)
-	warnings = append(warnings, cancelTimeWarnings(s, set, source.Spec)...)
-	return append(warnings, misspelledEventTypes(s, source.Spec)...)
+	return append(warnings, cancelTimeWarnings(s, set, source.Spec)...)
 }
 
 // misspelledEventTypes returns a problem for each event type of s that is almost one that its source's file lists.

@@ -86,15 +86,42 @@ func TestCheckSource(t *testing.T) {
 		`billing.yaml:1:1: no source declares the aggregate bookings (did you mean "booking"?)`)
 }
 
-func TestWarnings_MisspelledEventType(t *testing.T) {
+func TestCheckRelations_RefusesMisspelledNotice(t *testing.T) {
 	t.Parallel()
-	known := activeSources("order")
-	known[0].CreatedBy = []string{"OrderCreated"}
-	file := &config.Spec{File: "billing.yaml", Aggregate: "order", EventTypes: []string{"OrderCreated", "OrderUpdated", "OrderCreate"}}
-
-	warnings := Warnings(file, nil, known)
-	require.Len(t, warnings, 1, "a source does not list its change events")
-	require.Equal(t, `billing.yaml:1:1: unknown event type "OrderCreate" (did you mean "OrderCreated"?)`, warnings[0].String())
+	source, err := sources.Parse("order.yaml", []byte(`aggregate: order
+topic: orders
+created_by: order.placed
+unique_by: { order.placed: once, order.shipped: once, order.skipped: id }
+ignore: [order.viewed, "audit.*"]
+`))
+	require.NoError(t, err)
+	notice := func(name, on string) *config.Spec {
+		text := "destination: " + name + "\naggregate: order\non: " + on + "\nhandler: go\nundo: none\non_rejected: ignore\n"
+		s, err := config.Parse(name+".yaml", []byte(text))
+		require.NoError(t, err)
+		return s
+	}
+	for on, meant := range map[string]string{
+		"order.shiped":                 "order.shipped",
+		"OrderShipped":                 "order.shipped",
+		"[order.shipped, order.placd]": "order.placed",
+		"order.veiwed":                 "order.viewed",
+		"order.deliverd":               "order.delivered",
+		"order.delivered":              "",
+		"order.skipped":                "", // its rule confirms the spelling
+		"order.viewed":                 "",
+		"order.packed":                 "",
+		"audit.x":                      "",
+	} {
+		set := []*config.Spec{notice("mail", on), notice("survey", "order.delivered")}
+		problems := CheckRelations(set[0], set, sources.Set{{Spec: source, Number: 1}})
+		if meant == "" {
+			require.Empty(t, problems, on)
+			continue
+		}
+		require.Len(t, problems, 1, on)
+		require.Contains(t, problems[0].Suggestion, `did you mean "`+meant+`"? If not, add`)
+	}
 }
 
 func TestCheckRelations_NamesMisspelledCreate(t *testing.T) {

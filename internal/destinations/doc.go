@@ -22,7 +22,7 @@
 // It then checks a source's destinations together. It refuses a file that
 //
 //   - fails [config.CheckSet] or [CheckRelations], for example because it depends on an unknown destination,
-//     receives an event type that has no rule for repeats, or could drop a required call unnoticed,
+//     receives an event type that has no rule for repeats or is misspelled, or could drop a required call unnoticed,
 //   - appears to repeat the call of an active destination, or to rename one without saying so, or
 //   - would leave a create event without a destination.
 //

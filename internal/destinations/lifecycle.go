@@ -26,7 +26,7 @@ func CheckRelations(s *config.Spec, set []*config.Spec, known sources.Set) []yam
 	return append(misspelledEventTypes(s, source), problems...)
 }
 
-// brokenRelations is [CheckRelations] without the misspelled event types, which [Warnings] also lists.
+// brokenRelations is [CheckRelations] without the misspelled event types that it puts first as a likely cause.
 func brokenRelations(s *config.Spec, set []*config.Spec, known sources.Set) []yamlfile.Problem {
 	if problems := checkDependencies(s, set, known); len(problems) > 0 {
 		return problems

@@ -3,6 +3,7 @@ package destinations
 import (
 	"fmt"
 	"slices"
+	"strings"
 
 	"github.com/ebbline/ebb/internal/destinations/config"
 	"github.com/ebbline/ebb/internal/parse/yamlfile"
@@ -20,14 +21,14 @@ func CheckRepeats(source *sources.Spec, set []*config.Spec) []yamlfile.Problem {
 	return problems
 }
 
-// missingRules returns a problem for each later event of s that has no rule in unique_by, unless s is a notice.
-// A row that the service writes twice would repeat the call. The rule also confirms the spelling of the type, which
-// no other file need mention.
+// missingRules returns a problem for each later event of s that has no rule in unique_by. A row that the service writes
+// twice would repeat the call. The rule also confirms the spelling of the type, which no other file need mention.
+// A notice needs a rule only for that purpose.
 func missingRules(s *config.Spec, siblings []*config.Spec, source *sources.Spec) []yamlfile.Problem {
-	if isNotice(s) {
-		return nil
-	}
 	others := slices.DeleteFunc(slices.Clone(siblings), func(other *config.Spec) bool { return other.Name == s.Name })
+	if isNotice(s) {
+		return misspelledNoticeTypes(s, others, source)
+	}
 	known := slices.Concat(source.ListedTypes(), mentionedTypes(source, others), source.Ignore)
 	var problems []yamlfile.Problem
 	for _, eventType := range s.EventTypes {
@@ -41,6 +42,28 @@ func missingRules(s *config.Spec, siblings []*config.Spec, source *sources.Spec)
 			candidates = nil
 		}
 		problems = append(problems, yamlfile.ProblemAt(s.File, s.KeyPos("on"), message, source.SuggestRule(eventType, candidates)))
+	}
+	return problems
+}
+
+// misspelledNoticeTypes returns a problem for each event type of a notice that its source's file does not list, but that
+// is almost one that the file lists or another notice receives. The notice would never be sent, and the events would
+// not show that by becoming dead letters.
+func misspelledNoticeTypes(s *config.Spec, others []*config.Spec, source *sources.Spec) []yamlfile.Problem {
+	listed := slices.Concat(source.ListedTypes(), source.Ignore)
+	notices := slices.DeleteFunc(slices.Clone(others), func(other *config.Spec) bool { return !isNotice(other) })
+	known := slices.Concat(source.ListedTypes(), mentionedTypes(source, notices))
+	for _, ignored := range source.Ignore {
+		if !strings.HasSuffix(ignored, "*") {
+			known = append(known, ignored)
+		}
+	}
+	var problems []yamlfile.Problem
+	for _, eventType := range s.EventTypes {
+		if !slices.Contains(listed, eventType) && sources.SimilarType(eventType, known) != "" {
+			message := fmt.Sprintf("unknown event type %q", eventType)
+			problems = append(problems, yamlfile.ProblemAt(s.File, s.KeyPos("on"), message, source.SuggestRule(eventType, known)))
+		}
 	}
 	return problems
 }

@@ -39,11 +39,14 @@ func SimilarType(eventType string, known []string) string {
 	return ""
 }
 
+// separators removes the characters between the words of an event type.
+var separators = strings.NewReplacer(".", "", "_", "", "-", "", ":", "", "/", "", " ", "")
+
 // differsByOneTypo reports whether adding, removing or replacing at most one byte, or swapping two neighbors, turns a
-// into b. It ignores case.
+// into b. It ignores case and separators, so OrderShiped is one typo away from order.shipped.
 func differsByOneTypo(a, b string) bool {
-	a = strings.ToLower(a)
-	b = strings.ToLower(b)
+	a = separators.Replace(strings.ToLower(a))
+	b = separators.Replace(strings.ToLower(b))
 	for a != "" && b != "" && a[0] == b[0] {
 		a = a[1:]
 		b = b[1:]

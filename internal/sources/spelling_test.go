@@ -16,6 +16,7 @@ func TestSimilarType(t *testing.T) {
 		"order.shippde":   "order.shipped",
 		"order_shipped":   "order.shipped",
 		"Order.Shipped":   "order.shipped",
+		"OrderShiped":     "order.shipped",
 		"order.cancelled": "order.canceled",
 		"order.shipped":   "",
 		"order.captured":  "",
