@@ -16,7 +16,6 @@ import (
 	"github.com/ebbline/ebb/internal/destinations/gocall"
 	"github.com/ebbline/ebb/internal/ops/apply"
 	"github.com/ebbline/ebb/internal/parse/address"
-	"github.com/ebbline/ebb/internal/parse/yamlfile"
 	"github.com/ebbline/ebb/internal/process/migrate"
 	"github.com/ebbline/ebb/internal/process/pgsession"
 	"github.com/ebbline/ebb/internal/store/sagastore"
@@ -34,7 +33,7 @@ func CheckFiles(ctx context.Context, dir string, handlers *host.Handlers, conn s
 	if err := address.CheckNoCredentials(dir); err != nil { // errors quote the path
 		return fmt.Errorf("%s %w", host.CheckVariable, err)
 	}
-	files, err := yamlfile.ReadDir(filepath.Join(dir, apply.DestinationDir))
+	files, err := apply.ReadDir(filepath.Join(dir, apply.DestinationDir))
 	if err != nil {
 		return fmt.Errorf("%s: %w", host.CheckVariable, err)
 	}

@@ -184,7 +184,7 @@ func IsTestFile(path string) bool {
 
 // WithoutTests returns the files that are not test files.
 func WithoutTests(files []yamlfile.File) []yamlfile.File {
-	return slices.DeleteFunc(slices.Clone(files), func(f yamlfile.File) bool { return IsTestFile(f.Path) })
+	return slices.DeleteFunc(slices.Clone(files), func(f yamlfile.File) bool { return IsTestFile(f.Path) && !f.IsStray })
 }
 
 // ParseSet parses destination files, and validates them individually and as a set. It returns the

@@ -65,6 +65,7 @@ type CheckedFile struct {
 // A failed test case is not an error.
 func Check(cfg CheckConfig) (Checked, error) {
 	c := &checker{selected: map[string]bool{}, registered: cfg.Registered, tolerated: map[string][]yamlfile.Problem{}}
+	c.dirs = []string{cfg.Sources.Path, cfg.Destinations.Path}
 	if err := c.read(cfg); err != nil {
 		return Checked{}, err
 	}
@@ -82,6 +83,8 @@ func Check(cfg CheckConfig) (Checked, error) {
 
 type checker struct {
 	project
+	// dirs holds the configured directories of sources and destinations.
+	dirs []string
 	// selected holds the paths of the files to report on.
 	selected   map[string]bool
 	registered Registered

@@ -35,11 +35,12 @@ type listing struct {
 	err    error
 }
 
-func (d Dir) read() listing {
+// read lists the directory. others is passed to [ReadDir].
+func (d Dir) read(others ...string) listing {
 	if d.Path == "" {
 		return listing{absent: true}
 	}
-	files, err := yamlfile.ReadDir(d.Path)
+	files, err := ReadDir(d.Path, others...)
 	if d.Optional && errors.Is(err, fs.ErrNotExist) {
 		return listing{files: slices.Clone(d.Defaults), defaults: true, absent: len(d.Defaults) == 0}
 	}
@@ -60,7 +61,7 @@ func (l listing) equal(other listing) bool {
 type snapshot struct{ sources, destinations listing }
 
 func (c *Config) readFiles() snapshot {
-	s := snapshot{sources: c.Sources.read(), destinations: c.Destinations.read()}
+	s := snapshot{sources: c.Sources.read(c.Destinations.Path), destinations: c.Destinations.read(c.Sources.Path)}
 	s.destinations.files = config.WithoutTests(s.destinations.files)
 	return s
 }

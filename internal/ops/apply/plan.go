@@ -89,7 +89,7 @@ func (p *pass) sourceFaults() []destinations.Fault {
 	}
 	for _, file := range p.invalid {
 		isInEffect := slices.ContainsFunc(p.registered.Active(), func(v *sources.Version) bool { return bytes.Equal(v.Text, file.Data) })
-		if !isInEffect {
+		if !isInEffect || file.IsStray { // a prune would take the source of a stray for one without a file
 			faults = append(faults, destinations.Fault{Subject: file.Path})
 		}
 	}

@@ -27,7 +27,7 @@ func (p *project) add(kind Kind, file yamlfile.File) {
 	list := &p.destinations
 	if kind == Source {
 		list = &p.sources
-	} else if config.IsTestFile(file.Path) {
+	} else if config.IsTestFile(file.Path) && !file.IsStray {
 		list = &p.tests
 	}
 	if !slices.ContainsFunc(*list, func(f yamlfile.File) bool { return sameFile(f.Path, file.Path) }) {
@@ -69,7 +69,7 @@ func (c *checker) read(cfg CheckConfig) error {
 
 // readDir reads and selects the files of one kind. Defaults are read, but not selected.
 func (c *checker) readDir(kind Kind, dir Dir) error {
-	found := dir.read()
+	found := dir.read(c.dirs...)
 	for _, file := range found.files {
 		c.add(kind, file)
 		if !found.defaults {
@@ -114,11 +114,11 @@ func (c *checker) readDefinitions(path string, isDirectory bool, sourceDir strin
 	if !isDirectory {
 		dir = filepath.Dir(path)
 	}
-	files, err := yamlfile.ReadDir(dir)
+	files, err := c.readNeighbors(dir, isDirectory && !isDir(sources.Path))
 	if err != nil {
 		return err
 	}
-	if !isDirectory && !yamlfile.IsYAML(filepath.Base(path)) {
+	if !isDirectory && !slices.ContainsFunc(files, func(f yamlfile.File) bool { return f.Path == path }) {
 		files = append(files, yamlfile.Read(path))
 	}
 	for _, file := range files {
@@ -128,6 +128,15 @@ func (c *checker) readDefinitions(path string, isDirectory bool, sourceDir strin
 		}
 	}
 	return nil
+}
+
+// readNeighbors reads the files of dir. It adds the strays only if dir is meant for sources or destinations, as its
+// name or isDedicated says. A single file may be anywhere, and the root of a project holds other things too.
+func (c *checker) readNeighbors(dir string, isDedicated bool) ([]yamlfile.File, error) {
+	if isDedicated || filepath.Base(dir) == SourceDir || filepath.Base(dir) == DestinationDir {
+		return ReadDir(dir, c.dirs...)
+	}
+	return yamlfile.ReadDir(dir)
 }
 
 func isDir(path string) bool {

@@ -24,6 +24,8 @@ type File struct {
 	Data []byte
 	// Err is set if the file could not be read.
 	Err error
+	// IsStray is set for a source or a destination that Err refuses for its name or its place.
+	IsStray bool
 }
 
 // Equal reports whether two reads of a file had the same result.
