@@ -52,6 +52,11 @@ type preview struct {
 	print    func(io.Writer)
 }
 
+func (p preview) printWithPeriod(e *env, w io.Writer) {
+	e.printPeriod(w)
+	p.print(w)
+}
+
 // approve shows the plan, which is either new or named by --plan, and asks for confirmation. It
 // returns the ID of the plan to execute, or "" after a dry run or if there is nothing to do.
 func (f changeFlags) approve(e *env, pool *pgxpool.Pool, action bulk.Action, target string, plan func() (preview, error)) (string, error) {
@@ -80,22 +85,22 @@ func (f confirmFlags) requireConfirmation(e *env, p preview) error {
 	switch {
 	case f.Yes:
 		if !e.json {
-			p.print(e.stdout)
+			p.printWithPeriod(e, e.stdout)
 			fmt.Fprintf(e.stdout, "%s.\n", escape(p.Summary))
 		}
 		return nil
 	case e.terminal == nil:
 		err := fmt.Errorf("nothing was changed: %q requires confirmation, but standard input is not a terminal; add --yes", p.Summary)
-		return errors.Join(printOne(e, p.document, func(w io.Writer, _ any) { p.print(w) }), cmderr.Usage(err))
+		return errors.Join(printOne(e, p.document, func(w io.Writer, _ any) { p.printWithPeriod(e, w) }), cmderr.Usage(err))
 	}
-	p.print(e.stderr) // with the prompt, in case standard output is redirected
+	p.printWithPeriod(e, e.stderr) // with the prompt, in case standard output is redirected
 	return e.confirm(p.Summary)
 }
 
 // show prints a plan without executing it.
 func (p preview) show(e *env) error {
 	return printOne(e, p.document, func(w io.Writer, _ any) {
-		p.print(w)
+		p.printWithPeriod(e, w)
 		if p.ID == "" {
 			fmt.Fprintln(w, "Nothing to do.")
 			return

@@ -22,8 +22,8 @@ func TestFlags_TimesAndDurations(t *testing.T) {
 		return &c
 	}
 	date := time.Date(2026, 12, 24, 0, 0, 0, 0, time.UTC)
-	require.Equal(t, date, parse("recover", "--dry-run", "--since", "2026-12-24").Recover.Since)
-	cancel := parse("saga", "cancel", "--until", "2026-12-24").Saga.Cancel
+	require.Equal(t, date, parse("recover", "--dry-run", "--since", "2026-12-24Z").Recover.Since)
+	cancel := parse("saga", "cancel", "--until", "2026-12-24Z").Saga.Cancel
 	require.Equal(t, date, cancel.Filter.Until)
 	require.True(t, cancel.Filter.Since.IsZero())
 	require.Equal(t, 720*time.Hour, parse("admin", "retention", "--keep", "30d").Admin.Retention.Keep)

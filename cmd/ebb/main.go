@@ -90,6 +90,7 @@ type env struct {
 	stderr   io.Writer
 	json     bool   // print JSON
 	operator string // name of the operator
+	period   string // the command's times in words, or ""
 
 	terminal io.Reader // standard input; nil unless it is a terminal
 	live     bool      // output is text on a terminal, so it can be redrawn
@@ -157,9 +158,13 @@ func run(ctx context.Context, args []string, stdout, stderr io.Writer) int {
 	if err := checkSettings(command); err != nil {
 		return e.fail(cmderr.Usage(err))
 	}
+	if err := checkOffsets(command, time.Now(), machineZone); err != nil {
+		return e.fail(cmderr.Usage(err))
+	}
 	if c.RequireBy && strings.TrimSpace(c.By) == "" && isAudited(command) {
 		return e.fail(cmderr.Usage(errors.New("add --by NAME: the audit log needs your name, and everyone here has the same username")))
 	}
+	e.period = describePeriod(command, time.Now())
 	e.terminal = terminalInput()
 	e.live = !e.json && canRedraw(stdout) && canRedraw(stderr)
 	if err := command.Run(e); err != nil {
@@ -211,7 +216,7 @@ func newParser(c *cli, stdout, stderr io.Writer, exit func(status int), extra ..
 			"states":    inspect.TermNamed("state").DescribeChoices(),
 			"steps":     inspect.TermNamed("step").DescribeChoices(),
 			"in_flight": recovery.DefaultInFlight.String(),
-			"slot":      "[NAMESPACE_]" + names.Default.Slot(), "times": "1d, '2h ago', 09:00 or 2026-12-24 (UTC)",
+			"slot":      "[NAMESPACE_]" + names.Default.Slot(), "times": "1d, '2h ago', 09:00Z or 2026-12-24T09:00+01:00",
 		},
 	}
 	return kong.New(c, append(options, extra...)...)

@@ -218,7 +218,11 @@ func reportRecovery[R recoveryResult](e *env, c *recoverCmd, out R, err error, p
 	if err != nil {
 		return e.dialer(c.connFlags).KafkaError(err)
 	}
-	return errors.Join(printOne(e, out, printText), recoveryError(out))
+	printWithPeriod := func(w io.Writer, out R) {
+		e.printPeriod(w)
+		printText(w, out)
+	}
+	return errors.Join(printOne(e, out, printWithPeriod), recoveryError(out))
 }
 
 // recoveryResult is the result of recovering the installation or one source.

@@ -43,9 +43,9 @@ The filters for a step (--destination, --direction, --step, --code and --error) 
 
 Examples:
 
-  ebb replay crm --since 2026-01-01 --dry-run
-  ebb replay crm --since 2026-01-01 --rate 50 --reason "backfill this year's events"
-  ebb replay billing --mode resend --since 09:00 --until 10:00 --reason "billing restored from its 09:00 backup"
+  ebb replay crm --since 2026-01-01T00:00Z --dry-run
+  ebb replay crm --since 2026-01-01T00:00Z --rate 50 --reason "backfill this year's events"
+  ebb replay billing --mode resend --since 09:00Z --until 10:00Z --reason "billing restored from its 09:00 backup"
   ebb replay billing 21 --mode redo --wait --reason "charged in the wrong currency"`
 }
 

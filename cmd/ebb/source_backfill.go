@@ -94,6 +94,8 @@ func (c *sourceBackfillCmd) Run(e *env) error {
 // backfillPlan is the preview of `ebb source backfill`.
 type backfillPlan struct {
 	Source string `json:"source"`
+	// Since is the value of --since, or zero.
+	Since time.Time `json:"since,omitzero"`
 	// Undecided describes the rows. It is empty if the source has no open question.
 	Undecided string `json:"undecided,omitempty"`
 	// DecidedAt is when an operator decided about rows that the command would send, or zero.
@@ -119,6 +121,7 @@ func (p backfillPlan) warnings() []string {
 // readQuestion returns a plan without a result.
 func (c *sourceBackfillCmd) readQuestion(e *env, s *service.Session) (plan backfillPlan, err error) {
 	plan.Source = c.Name
+	plan.Since = c.Since.UTC()
 	set, err := sources.Load(e.ctx, s.Pool)
 	if err != nil {
 		return plan, err
@@ -150,6 +153,7 @@ func (c *sourceBackfillCmd) readQuestion(e *env, s *service.Session) (plan backf
 func (c *sourceBackfillCmd) approve(e *env, plan backfillPlan, summary string) error {
 	if c.DryRun {
 		return printOne(e, plan, func(w io.Writer, plan backfillPlan) {
+			e.printPeriod(w)
 			printBackfillPlan(w, plan)
 			fmt.Fprintf(w, "Plan: %s.\n", escape(summary))
 		})

@@ -13,6 +13,7 @@ import (
 	"strconv"
 	"strings"
 	"syscall"
+	"time"
 
 	"github.com/alecthomas/kong"
 
@@ -46,6 +47,9 @@ func execInStack(ctx context.Context, args []string) error {
 		return cmderr.Usage(fmt.Errorf("run this command in %s, which has the project's sources and destinations", dir))
 	}
 	if !needsInstallation(command) {
+		return nil
+	}
+	if checkOffsets(command, time.Now(), machineZone) != nil { // run reports it, and knows this machine's zone
 		return nil
 	}
 	stack, err := findStack(ctx, dir, wantsJSON(args))

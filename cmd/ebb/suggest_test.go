@@ -1,6 +1,7 @@
 package main
 
 import (
+	"errors"
 	"go/ast"
 	"go/parser"
 	"go/token"
@@ -143,7 +144,7 @@ func parseArgs(p *kong.Kong, args []string) (*kong.Context, error) {
 	if err != nil {
 		return nil, err
 	}
-	return command, checkValues(command)
+	return command, errors.Join(checkValues(command), checkOffsets(command, time.Now(), time.UTC))
 }
 
 // parsedStrings returns the string values that a command line has set.

@@ -39,9 +39,17 @@ func chipsOf(page *url.URL, except ...string) []chip {
 		c := chip{Without: withQuery(page.EscapedPath(), others)}
 		c.Label, c.Value = describeParameter(name, query[name])
 		c.Label = cmp.Or(periodLabels(page)[name], c.Label)
+		if ago, ok := timetext.ParseAgo(query.Get(name)); ok && inspect.TermNamed(name).IsTime() && isPreview(page) {
+			c.Value += " (" + wording.UTC(time.Now().Add(-ago)) + " UTC)"
+		}
 		chips = append(chips, c)
 	}
 	return chips
+}
+
+// isPreview reports whether a page previews a change. Its period is fixed, while that of a list moves with each reload.
+func isPreview(page *url.URL) bool {
+	return page.Path == "/operations/new" || page.Path == "/deadletters/retry"
 }
 
 // periodLabels returns the labels of since and until, which name the time that they apply to on a page.

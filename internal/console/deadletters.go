@@ -258,6 +258,9 @@ func deadLetterAction(r *http.Request) bulk.Action {
 }
 
 func (c *Console) planDeadLetters(r *http.Request) (bulk.DeadLetterPlan, error) {
+	if err := requireOffsets(r); err != nil {
+		return bulk.DeadLetterPlan{}, err
+	}
 	return c.previewDeadLetters(r, deadLetterAction(r))
 }
 

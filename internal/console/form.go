@@ -13,6 +13,7 @@ import (
 
 	"github.com/go-playground/form/v4"
 
+	"github.com/ebbline/ebb/internal/ops/inspect"
 	"github.com/ebbline/ebb/internal/parse/pasted"
 	"github.com/ebbline/ebb/internal/parse/timetext"
 	"github.com/ebbline/ebb/internal/wording"
@@ -43,6 +44,21 @@ func readQuery(r *http.Request, in any) error {
 	for _, key := range slices.Sorted(maps.Keys(values)) {
 		if slices.ContainsFunc(values[key], isBlank) && !isFromPage(r) {
 			return &inputError{fmt.Errorf("parameter %q must not be empty", key)}
+		}
+	}
+	return nil
+}
+
+// requireOffsets rejects a clock time or a date without an offset in the query of an API request that makes a plan.
+// Pages accept one, because their forms name the zone.
+func requireOffsets(r *http.Request) error {
+	query := r.URL.Query()
+	for _, name := range slices.Sorted(maps.Keys(query)) {
+		text := query.Get(name)
+		if inspect.TermNamed(name).IsTime() && timetext.LacksOffset(text) {
+			inUTC, _ := timetext.ParseTime(text, time.Now()) // LacksOffset has parsed it
+			const format = "%s: %q has no offset from UTC; write %s if you mean UTC, or replace Z with an offset such as -05:00 or %%2B01:00"
+			return invalidField(name, "add Z or an offset such as -05:00", fmt.Errorf(format, name, text, wording.ISO(inUTC)))
 		}
 	}
 	return nil
@@ -100,7 +116,7 @@ func isText(t reflect.Type) bool {
 func expectedValue(t reflect.Type) string {
 	switch {
 	case t == reflect.TypeFor[time.Time]():
-		return "a time such as 09:00, 2026-12-24 or 2026-12-24 09:00, or a period such as 2h, 1d or 1w"
+		return "a time such as 09:00Z, 2026-12-24Z or 2026-12-24 09:00-05:00, or a period such as 2h, 1d or 1w"
 	case t.Kind() == reflect.Bool:
 		return "yes or no"
 	}

@@ -324,7 +324,8 @@ paths:
         - name: since
           in: query
           description: >-
-            Selects the aggregates created at or after this time: 09:00 (today, UTC), 2h (ago) or an RFC 3339 timestamp.
+            Selects the aggregates created at or after this time: 2h (ago), 09:00Z (today) or an RFC 3339 timestamp. In each time
+            parameter of a plan, a clock time or a date without an offset gets status 400.
             For replay, redo and send-now, the period applies to each event instead, and for resend to each call.
           schema: { type: string }
         - { name: until, in: query, description: "End of the time range, exclusive", schema: { type: string } }
@@ -600,8 +601,8 @@ paths:
             A dead letter's code, or else a substring of its reason. Without IDs, held events are skipped unless it is "held".
             Even then, a retry skips those whose order is unknown.
           schema: { type: string }
-        - { name: since, in: query, schema: { type: string } }
-        - { name: until, in: query, schema: { type: string } }
+        - { name: since, in: query, description: "Selects the records stored at or after this time, written as for /api/plan", schema: { type: string } }
+        - { name: until, in: query, description: Selects the records stored before this time, schema: { type: string } }
       responses:
         "200":
           description: The plan

@@ -68,6 +68,9 @@ func (in selectionInput) selection() (bulk.Selection, error) {
 
 // plan previews an operation.
 func (c *Console) plan(r *http.Request) (bulk.Plan, error) {
+	if err := requireOffsets(r); err != nil {
+		return bulk.Plan{}, err
+	}
 	var in selectionInput
 	if err := readQuery(r, &in); err != nil {
 		return bulk.Plan{}, err

@@ -64,7 +64,10 @@ func TestPlan_NamesRefundsOnlyIfDeclared(t *testing.T) {
 		"Total for 4 bookings 4 refunds 1,000.75 EUR 20.00 GBP and 1 unknown",
 	}, textsOf(page, anyRow))
 	require.Equal(t, []string{"Cancel 4 bookings with at least 1,000.75 EUR and 20.00 GBP in refunds"}, textsOf(page, confirmButton))
-	require.Equal(t, []string{"Created since 24h ago", "Source booking"}, textsOf(page, appliedChip))
+	chips := textsOf(page, appliedChip)
+	require.Len(t, chips, 2)
+	require.Regexp(t, `^Created since 24h ago \(\d{4}-\d\d-\d\d \d\d:\d\d:\d\d UTC\)$`, chips[0])
+	require.Equal(t, "Source booking", chips[1])
 	require.Contains(t, page, "DELETE /pay/ch_1")
 	require.Contains(t, page, ">Cancel bookings</option>")
 

@@ -165,7 +165,7 @@ func TestRefusedFilter_NamesItsField(t *testing.T) {
 	}
 
 	refused := b.get("/aggregates?status=needs-action&code=rejected&since=soon&error=timeout&after=x")
-	require.Contains(t, refused.text, "Correct “Created since”")
+	require.Contains(t, refused.text, "Correct “Created since (UTC)”")
 	kept := refused.requireMarked(t, "since").values
 	require.Equal(t, []string{"needs-action", "rejected", "timeout", ""},
 		[]string{kept.Get("status"), kept.Get("code"), kept.Get("error"), kept.Get("after")})

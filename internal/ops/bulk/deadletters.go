@@ -54,6 +54,9 @@ func (r DeadLetterResolver) Preview(ctx context.Context, action Action, l inspec
 	if err != nil {
 		return plan, err
 	}
+	if period := (inspect.Filter{Since: l.Since, Until: l.Until}).Describe(); period != "" {
+		plan.Selection = "dead letters stored" + period
+	}
 	verb, known := map[Action]string{RetryDeadLetters: "Retry", Dismiss: "Dismiss"}[action]
 	if !known {
 		return plan, fmt.Errorf("%w: %q does not apply to dead letters", ErrInvalid, action)

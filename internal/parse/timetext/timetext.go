@@ -54,34 +54,3 @@ func ParseAgo(text string) (ago time.Duration, ok bool) {
 	}
 	return ago, err == nil && ago > 0
 }
-
-// timeLayouts lists the absolute formats, with "T" standing for either "T" or a space.
-var timeLayouts = []string{time.RFC3339, "2006-01-02T15:04:05", "2006-01-02T15:04", time.DateOnly}
-
-// ParseTime parses a duration before now (1w, 2h ago), a time of the current day (09:00), a date
-// (2026-12-24, meaning its start), or a date and time (2026-12-24 09:00, RFC 3339). Times without
-// an offset are UTC. The empty string yields the zero time.
-func ParseTime(text string, now time.Time) (time.Time, error) {
-	if text == "" {
-		return time.Time{}, nil
-	}
-	text = pasted.Trim(text)
-	if ago, ok := ParseAgo(text); ok {
-		return now.Add(-ago).UTC(), nil
-	}
-	if clock, err := time.Parse("15:04", text); err == nil {
-		y, m, d := now.UTC().Date()
-		return time.Date(y, m, d, clock.Hour(), clock.Minute(), 0, 0, time.UTC), nil
-	}
-	for _, layout := range timeLayouts {
-		at, err := time.Parse(layout, strings.Replace(strings.TrimSuffix(text, " UTC"), " ", "T", 1))
-		if err != nil {
-			continue
-		}
-		if at.IsZero() { // callers would treat it as no bound
-			return at, fmt.Errorf("%q is out of range", text)
-		}
-		return at, nil
-	}
-	return time.Time{}, fmt.Errorf("invalid time %q: use a format such as 1d, 2h ago, 09:00, 2026-12-24 or 2026-12-24T09:00:00Z", text)
-}
