@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/ebbline/ebb/internal/destinations/endpoint"
+	"github.com/ebbline/ebb/internal/recovery/declined"
 	"github.com/ebbline/ebb/internal/store/sagastore"
 )
 
@@ -52,8 +53,8 @@ func (c Config) checkBackfillDestinations(ctx context.Context) error {
 	return nil
 }
 
-// recordBackfill adds the request for a backfill to the audit log. It precedes the first row, because a killed run may be
-// finished by someone else.
+// recordBackfill adds the request for a backfill to the audit log, and keeps the values of the rows that it leaves out. It
+// precedes the first row, because a killed run may be finished by someone else.
 func (p *streamPlan) recordBackfill(ctx context.Context, d Decisions) error {
 	source := p.stream.Report.Source
 	if !slices.Contains(p.cfg.Stream.Backfill, source) {
@@ -62,6 +63,10 @@ func (p *streamPlan) recordBackfill(ctx context.Context, d Decisions) error {
 	action := "backfill all rows"
 	if since := p.cfg.Stream.Since; !since.IsZero() {
 		action = "backfill since " + since.UTC().Format(time.RFC3339)
+		stream := p.cfg.Stream
+		if err := declined.Keep(ctx, declined.Config{Env: stream.Env, Store: stream.Store, Decoder: stream.Decoder}, source); err != nil {
+			return err
+		}
 	}
 	return sagastore.RecordAction(ctx, p.cfg.Pool, action, "source:"+source, d.auditInfo())
 }

@@ -14,17 +14,17 @@ import (
 // unreported lists the entry kinds that the report does not list as restored. Most are too numerous. An operation's entry
 // restores only its state, and nothing if the operation began after the backup.
 var unreported = []sagastore.EntryKind{
-	sagastore.ActionRecorded, sagastore.SagaCheckpoint, sagastore.SessionRevoked, sagastore.OperationChanged,
+	sagastore.ActionRecorded, sagastore.SagaCheckpoint, sagastore.SessionRevoked, sagastore.OperationChanged, sagastore.RowsDeclined,
 }
 
-// restoreDestinations restores destination versions. They determine the steps of the lost events.
+// restoreDestinations restores the versions of files, and the declined rows. They determine the steps of the lost events.
 func (r *Recovery) restoreDestinations(ctx context.Context, out *Report, _ *dbidentity.Identity) error {
-	return r.applyJournal(ctx, out, sagastore.EntryKind.IsRegistration)
+	return r.applyJournal(ctx, out, sagastore.EntryKind.PrecedesEvents)
 }
 
 // restoreDecisions restores the rest of the journal.
 func (r *Recovery) restoreDecisions(ctx context.Context, out *Report, _ *dbidentity.Identity) error {
-	return r.applyJournal(ctx, out, func(k sagastore.EntryKind) bool { return !k.IsRegistration() })
+	return r.applyJournal(ctx, out, func(k sagastore.EntryKind) bool { return !k.PrecedesEvents() })
 }
 
 // applyJournal applies the lost entries of the selected kinds, or marks them as unapplied.

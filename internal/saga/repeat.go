@@ -11,89 +11,12 @@ import (
 //
 // If the caller cannot tell, for example because the payload lacks the value, the event is
 // uncompared, and its steps park. An operator who skips them all makes it a repeat. One who sends
-// any takes it for new. The rule "once" can leave such a doubt too; see [Aggregate.DoubtOnce] and
-// [Aggregate.DoubtRepeatsAfter].
+// any takes it for new. The rule "once" can leave such a doubt too; see repeat_once.go.
 //
-// An uncompared event is not a dead letter, because a cancel could overtake that. The rule "once"
-// compares across the whole aggregate, because a late copy from an earlier attempt would otherwise
-// charge twice.
+// An uncompared event is not a dead letter, because a cancel could overtake that.
 
 // ErrRepeat is returned by Join and Compensate for a [Repeat].
 var ErrRepeat = errors.New("event repeats an earlier one, and makes no calls")
-
-// The results of DoubtOnce.
-var (
-	errOnceInOtherAttempt = errors.New("unique_by is once, but the earlier event of this type belongs to another create; " +
-		"a rule such as $.attemptId avoids this question")
-	errOnceAfterUndo = errors.New("unique_by is once, but the earlier event of this type was undone; " +
-		"a rule that reads an ID of the event avoids this question")
-)
-
-// DoubtOnce returns why a change may be new, although its type is declared to happen once and an
-// earlier row has that type. It returns nil if the change is a [Repeat]. The aggregate must hold
-// all creates, and all changes of that type.
-//
-// For example, an order is placed, declined and confirmed, and then placed and confirmed again. The
-// second confirmation may be meant for the second attempt, which would lack its label if the row
-// were ignored. But it may also be a late copy of the first, and sending that could charge twice.
-func (a *Aggregate) DoubtOnce(ev Event) error {
-	row := &Saga{ID: ev.ID, Kind: Change, Version: ev.Version}
-	attempt := a.attemptOf(row)
-
-	var original *Saga
-	for _, s := range a.Sagas {
-		if s.ID != ev.ID && s.EventType == ev.Type && s.Kind != Repeat && a.attemptOf(s) == attempt {
-			original = s
-		}
-	}
-	if original == nil {
-		return errOnceInOtherAttempt
-	}
-
-	// The service may have written the event again to make up for one that was rejected.
-	create := a.createOf(original)
-	if !original.isForward() && create != nil && create.isForward() {
-		return errOnceAfterUndo
-	}
-	return nil
-}
-
-// DoubtRepeatsAfter is for a create that has just been ingested, possibly after events that follow
-// it. One of those may have been taken for the repeat of an earlier attempt's event. It then parks,
-// as it would have if the create had arrived in time. isOnce reports whether an event type is that
-// of a change with the rule "once".
-func (a *Aggregate) DoubtRepeatsAfter(env Env, createID ID, isOnce func(eventType string) bool) {
-	create := a.Find(createID)
-	if create == nil || !create.isAttempt() || !create.isForward() {
-		return
-	}
-	for _, s := range a.sagasOfKind(Repeat) {
-		if !isOnce(s.EventType) || a.attemptOf(s) != create {
-			continue
-		}
-		doubt := a.DoubtOnce(Event{ID: s.ID, Type: s.EventType, Version: s.Version})
-		if doubt == nil {
-			continue
-		}
-		s.Kind = Change
-		s.State = Running
-		for _, t := range s.Steps {
-			t.Resolution = ""
-			t.park(ReasonUncompared, doubt.Error())
-		}
-		a.advance(env)
-	}
-}
-
-// attemptOf is like createOf, but may return an extra create.
-func (a *Aggregate) attemptOf(s *Saga) *Saga {
-	for _, c := range slices.Backward(a.Sagas) {
-		if c.isAttempt() && !before(s, c) {
-			return c
-		}
-	}
-	return nil
-}
 
 // MarkRepeat records that an event which has just been decoded is the same as another stored one.
 // The later of the two becomes a [Repeat]. For example, the registry was down when a return was
@@ -163,6 +86,11 @@ func (s *Saga) parkUncompared(reason string) {
 			t.ExpectBy = 0
 		}
 	}
+}
+
+// isUncompared reports whether an operator has yet to say whether s is a repeat.
+func (s *Saga) isUncompared() bool {
+	return slices.ContainsFunc(s.Steps, func(t *Step) bool { return t.State == Parked && t.Code == ReasonUncompared })
 }
 
 // skipDismissesRepeat reports whether skipping step t says that its event is a repeat. It cannot

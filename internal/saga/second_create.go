@@ -215,8 +215,7 @@ func (a *Aggregate) NextAttempt(attempt *Saga, limit int64, eventTypes []string)
 		if s.Version <= attempt.Version || s.Version >= limit || s.Kind == Repeat {
 			continue
 		}
-		mayBeRepeat := slices.ContainsFunc(s.Steps, func(t *Step) bool { return t.State == Parked && t.Code == ReasonUncompared })
-		isAttempt := slices.Contains(eventTypes, s.EventType) && !mayBeRepeat
+		isAttempt := slices.Contains(eventTypes, s.EventType) && !s.isUncompared()
 		switch {
 		case isAttempt && s.Kind == Create:
 			return cmp.Or(extra, s)

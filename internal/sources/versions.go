@@ -34,6 +34,12 @@ type Version struct {
 // Set holds all registered versions, sorted by aggregate type and number.
 type Set []*Version
 
+// MayHaveEarlierRows reports whether a source's table may have rows that no stream has delivered, because they were written
+// before the source was added, or while it was removed.
+func (s Set) MayHaveEarlierRows(aggregate string) bool {
+	return slices.ContainsFunc(s, func(v *Version) bool { return v.Aggregate == aggregate && (v.PriorRows > 0 || v.Removed) })
+}
+
 // Load reads the registered sources. The set is empty if the database has not been migrated.
 func Load(ctx context.Context, db pgsession.Database) (Set, error) {
 	missing, err := pgsession.MissingTables(ctx, db, []string{"ebb.sources"})

@@ -22,6 +22,7 @@ var otherWriters = map[string]string{
 	"apply_problems":      "internal/ops/apply",
 	"services":            "internal/process/heartbeat",
 	"audits":              "internal/recovery/audit",
+	"declined_scans":      "internal/recovery/declined",
 	"consumer_lag":        "internal/ops/health",
 	"closed_partitions":   "internal/ops/retention",
 	"streams":             "internal/cdc",

@@ -66,6 +66,7 @@ func (w *world) addOrder(number int) *order {
 
 // publish appends an event to the topic.
 func (w *world) publish(o *order, e *oracle.Event, payload []byte) {
+	e.Payload = string(payload)
 	record := w.recordOf(o, e, payload)
 	w.events[record.Event.ID] = story.Call{Order: o.Number, Event: e.Number}
 	w.topic = append(w.topic, record)

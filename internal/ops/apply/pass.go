@@ -61,6 +61,9 @@ func (p *pass) run(ctx context.Context) ([]Result, error) {
 	maps.Copy(p.results, p.settled)
 	p.pending = map[key]bool{}
 	err := p.applyAll(ctx)
+	if err == nil && !p.DryRun {
+		p.keepDeclinedRows(ctx)
+	}
 	return slices.SortedFunc(maps.Values(p.results), compareResults), err
 }
 

@@ -2,11 +2,13 @@ package apply
 
 import (
 	"context"
+	"fmt"
 	"slices"
 
 	"github.com/ebbline/ebb/internal/destinations"
 	"github.com/ebbline/ebb/internal/destinations/endpoint"
 	"github.com/ebbline/ebb/internal/ops/backfill"
+	"github.com/ebbline/ebb/internal/recovery/declined"
 	"github.com/ebbline/ebb/internal/sources"
 	"github.com/ebbline/ebb/internal/store/sagastore"
 )
@@ -23,6 +25,26 @@ func (p *pass) priorRowWarnings(ctx context.Context, spec *sources.Spec, r Resul
 		return nil
 	}
 	return []string{"table " + spec.Outbox.Table + " already has rows; `ebb status` will ask whether they need delivery"}
+}
+
+// keepDeclinedRows reads the declined rows of each source whose rules have changed since they were last read. It comes last
+// in a pass, so that no destination waits for a large table.
+func (p *pass) keepDeclinedRows(ctx context.Context) {
+	cfg := declined.Config{Env: p.Env, Store: p.Store, Decoder: p.Decoder}
+	for _, spec := range p.specs {
+		k := key{Source, spec.Aggregate, spec.File}
+		if !p.hasResult(k) || p.isSettled(k) {
+			continue
+		}
+		err := backfill.KeepDeclined(ctx, cfg, spec.Aggregate)
+		if err == nil || ctx.Err() != nil {
+			continue
+		}
+		r := p.results[k]
+		r.Warnings = append(r.Warnings, fmt.Sprintf("failed to read its declined rows (%s); if your service writes one of them again, "+
+			"its calls are repeated, so correct this and run `ebb apply`", err))
+		p.add(r)
+	}
 }
 
 // startsWithSource reports whether a new destination belongs to a source that this pass has added for the first time.

@@ -97,3 +97,23 @@ func TestRun_FirstRealDestinationMissesTheEventsOfATrial(t *testing.T) {
 	require.Contains(t, p.apply(), "destination charge added")
 	require.True(t, p.missesEventsSinceSource("charge"))
 }
+
+// Release 0.3 has recorded only that the rows were declined.
+func TestRun_KeepsTheValuesOfRowsThatWereDeclinedEarlier(t *testing.T) {
+	t.Parallel()
+	p := newProject(t)
+	ctx := t.Context()
+	file := strings.Replace(tableSource("booking"), "placed: id", "placed: once", 1)
+	_, err := p.cfg.Pool.Exec(ctx, "INSERT INTO public.booking VALUES (1, '7', 'placed', '{}'), (2, '8', 'placed', '{}')")
+	require.NoError(t, err)
+	p.saveSource("booking", file)
+	keptAfterApply := func() (n int) {
+		p.apply()
+		require.NoError(t, p.cfg.Pool.QueryRow(ctx, "SELECT coalesce(sum(cardinality(keys)), 0) FROM ebb.declined_rows").Scan(&n))
+		return n
+	}
+	require.Zero(t, keptAfterApply())
+
+	require.NoError(t, sagastore.AcceptLoss(ctx, p.cfg.Pool, "source", "booking", sagastore.Action{Who: "operator", Reason: "handled"}))
+	require.Equal(t, 2, keptAfterApply())
+}

@@ -5,7 +5,7 @@
 // republish carries out, or with [Decline]. The stream runs meanwhile, because new orders do not depend on the answer.
 //
 // The question is derived from the source's versions, the gaps of its backfills and the audit log. All three are journaled,
-// so a restore loses neither the question nor its answer.
+// so a restore loses neither the question nor its answer. Package declined keeps what identifies the rows that stay unsent.
 package backfill
 
 import (
@@ -19,6 +19,7 @@ import (
 
 	"github.com/ebbline/ebb/internal/cdc"
 	"github.com/ebbline/ebb/internal/process/pgsession"
+	"github.com/ebbline/ebb/internal/recovery/declined"
 	"github.com/ebbline/ebb/internal/sources"
 	"github.com/ebbline/ebb/internal/store/sagastore"
 	"github.com/ebbline/ebb/internal/wording"
@@ -216,6 +217,26 @@ func Decline(ctx context.Context, db cdc.Writer, source string, by sagastore.Act
 		return false, nil
 	}
 	return true, sagastore.AcceptLoss(ctx, db, "source", source, by)
+}
+
+// KeepDeclined keeps the unique_by values of the rows that an operator has declined, under the source's current file. It does
+// nothing while the source's question is open, because the service may write the rows again in order to have them delivered.
+func KeepDeclined(ctx context.Context, cfg declined.Config, source string) error {
+	set, err := cfg.Store.Definitions.Sources(ctx)
+	if err != nil {
+		return err
+	}
+	if !set.MayHaveEarlierRows(source) {
+		return nil
+	}
+	answeredAt, err := AnsweredAt(ctx, cfg.Pool, source)
+	if err != nil {
+		return err
+	}
+	if answeredAt.IsZero() || find(set, source, answeredAt) != nil {
+		return nil
+	}
+	return declined.Keep(ctx, cfg, source)
 }
 
 // Warnings returns the warning for the open question of a source, if it has one.

@@ -109,7 +109,7 @@ func proposeForCreate(eventType string, events []row) (rule sources.UniqueRule, 
 	happensOnce := fits(once, rows) && len(createsAfterCancel(events)) == 0
 	switch {
 	case happensOnce && missesRepeats:
-		return once, "recent rows repeat it with a new timestamp or message ID; a second attempt would be ignored too"
+		return once, "recent rows repeat it with a new timestamp or message ID; a second attempt would need an operator"
 	case happensOnce && countAggregates(rows) >= minAggregatesForOnce:
 		return once, reasonForOnce(rows)
 	case missesRepeats:

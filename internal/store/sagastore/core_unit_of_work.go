@@ -68,9 +68,11 @@ type unitOfWork struct {
 	renderedUndo *CorrectedUndo
 	// identities holds the results of identify for the events that this transaction may store. originals holds
 	// the events that they may repeat, by hash.
-	identities map[saga.ID]comparison
+	identities map[saga.ID]identity
 	originals  map[string]original
 	newKinds   kindChanges
+	// declined holds the declined rows that have been looked up. It is nil until then.
+	declined map[valuePart][]declinedKey
 	// err is the first error of a query during a transition; see fail.
 	err error
 }
@@ -235,7 +237,7 @@ func (c *core) newUnitOfWork() *unitOfWork {
 	return &unitOfWork{
 		store: c, rows: rowsPool.Get().(*rows), aggs: map[Key]*loaded{}, callData: map[stepKey]callData{}, settled: map[responseKey]Response{},
 		waiting: map[saga.ID]eventData{}, ready: map[queue]bool{}, paused: map[string]bool{}, loadedFrom: map[Key]int64{},
-		identities: map[saga.ID]comparison{}, originals: map[string]original{}, reported: map[stepKey]saga.Outcome{},
+		identities: map[saga.ID]identity{}, originals: map[string]original{}, reported: map[stepKey]saga.Outcome{},
 	}
 }
 
@@ -362,6 +364,9 @@ func (u *unitOfWork) collect(ctx context.Context) error {
 	var events []outbox.Event
 	for _, k := range u.keys {
 		l := u.aggs[k]
+		if err := u.doubtRepeatsOfUndone(ctx, k); err != nil {
+			return err
+		}
 		if err := u.advanceUndoQueue(ctx, k); err != nil {
 			return err
 		}

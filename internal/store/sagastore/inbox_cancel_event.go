@@ -134,7 +134,10 @@ func (u *unitOfWork) admitCancel(ctx context.Context, rec *Record, prior priorEv
 			rec.skip()
 			return nil
 		}
-		compared := u.compareCancel(e, prior.cancels[e.Aggregate])
+		compared, err := u.compareCancel(ctx, e, prior.cancels[e.Aggregate])
+		if err != nil {
+			return err
+		}
 		switch rejected, err := u.wasUnordered(ctx, e); {
 		case err != nil:
 			return fmt.Errorf("find dead letter: %w", err)
@@ -245,7 +248,11 @@ func (u *unitOfWork) applyCancel(c *Cancel) error {
 func (u *unitOfWork) approveCancel(ctx context.Context, e *Event, prior priorEvents) error {
 	e, isNew, _ := prior.placeCancel(e, u.createdAt(e), u.aggs[e.Aggregate].agg.Sagas)
 	if isNew {
-		if err := u.saveCancel(ctx, e, u.compareCancel(e, prior.cancels[e.Aggregate]), prior); err != nil {
+		compared, err := u.compareCancel(ctx, e, prior.cancels[e.Aggregate])
+		if err != nil {
+			return err
+		}
+		if err := u.saveCancel(ctx, e, compared, prior); err != nil {
 			return err
 		}
 	}

@@ -21,7 +21,8 @@ import (
 // the first one that is stored can cause calls, whatever became of it. The store keeps a keyed hash of each
 // row's value, which outlives an erasure and reveals nothing about the payload.
 //
-// Under the rule once, a later row may be left to an operator instead; see compareWithKnown.
+// Under the rule once, a later row may be left to an operator instead; see inbox_repeat_once.go. A row can also repeat one
+// from before its source; see inbox_declined.go.
 
 // RepeatSQL is the condition that a row of ebb.sagas is a saga.Repeat.
 const RepeatSQL = "(kind = 'repeat')"
@@ -50,6 +51,12 @@ type comparison struct {
 	doubt error
 }
 
+// identity is an event that a transaction may store, with the result of identify.
+type identity struct {
+	comparison
+	event *Event
+}
+
 // uniqueRuleOf returns the rule that was in effect when the event's record was written, so that reading the
 // topic again gives the same result. An event that had no destination then may have had no rule either. If an
 // operator delivers it later, the latest rule applies, as it does to an event without an Origin.
@@ -65,7 +72,11 @@ func (c *catalog) uniqueRuleOf(e *Event) sources.UniqueRule {
 
 // uniqueHash returns the hash of a value among the events of e's aggregate and type.
 func (u *unitOfWork) uniqueHash(e *Event, value string) []byte {
-	mac := hmac.New(sha256.New, u.store.keySecret.Load()[:])
+	return hashUnique(u.store.keySecret.Load(), e, value)
+}
+
+func hashUnique(secret *saga.KeySecret, e *Event, value string) []byte {
+	mac := hmac.New(sha256.New, secret[:])
 	fmt.Fprintf(mac, "unique_by\x00%s\x00%s\x00%s\x00%s", e.Aggregate.Type, e.Aggregate.ID, e.Type, value)
 	return mac.Sum(nil)[:16]
 }
@@ -119,83 +130,77 @@ func (u *unitOfWork) findOriginals(ctx context.Context, hashes [][]byte, except 
 	return found, nil
 }
 
-// prepareComparisons identifies events that are about to be stored, and loads the stored events that they may repeat.
-// It skips the events that it has seen, and needs at most one query.
+// prepareComparisons identifies events that are about to be stored, and loads the stored events and the declined rows that
+// they may repeat. It skips the events that it has seen, and needs at most one query for each of the two.
 func (u *unitOfWork) prepareComparisons(ctx context.Context, events ...*Event) error {
-	var hashes [][]byte
+	var hashes, mayBeDeclined [][]byte
 	var ids []saga.ID
 	for _, e := range events {
 		if _, seen := u.identities[e.ID]; seen {
 			continue
 		}
 		c := u.identify(e)
-		u.identities[e.ID] = c
-		if c.hash != nil {
-			hashes = append(hashes, c.hash, u.uniqueHash(e, unknownValue))
-			ids = append(ids, e.ID)
+		u.identities[e.ID] = identity{c, e}
+		if c.hash == nil {
+			continue
+		}
+		unknown := u.uniqueHash(e, unknownValue)
+		hashes = append(hashes, c.hash, unknown)
+		ids = append(ids, e.ID)
+		if u.store.catalog.mayHaveDeclinedRows(e.Aggregate.Type) {
+			mayBeDeclined = append(mayBeDeclined, c.hash, unknown)
 		}
 	}
 	stored, err := u.findOriginals(ctx, hashes, ids)
+	if err != nil {
+		return err
+	}
 	maps.Copy(u.originals, stored)
-	return err
+	return u.loadDeclined(ctx, mayBeDeclined...)
 }
 
-// compareNew compares an event that is about to be stored with the stored ones, including those of this transaction.
-// Unless it is a repeat, it becomes the original of later ones.
+// compareNew compares an event that is about to be stored with the stored ones, including those of this transaction, and
+// with the declined rows. Unless it is a repeat, it becomes the original of later ones.
 func (u *unitOfWork) compareNew(ctx context.Context, e *Event) (comparison, error) {
 	if err := u.prepareComparisons(ctx, e); err != nil {
 		return comparison{}, err
 	}
-	c := u.identities[e.ID]
+	c := u.identities[e.ID].comparison
 	if c.hash == nil {
 		return c, nil
 	}
 	unknown := u.uniqueHash(e, unknownValue)
 	undecoded, followsUndecoded := u.originals[string(unknown)]
 	_, isKnown := u.originals[string(c.hash)]
-	if !isKnown {
-		u.originals[string(c.hash)] = original{id: e.ID, running: true}
-	}
 	switch {
 	case bytes.Equal(c.hash, unknown): // compareDecoded takes over
 	case isKnown:
 		return u.compareWithKnown(ctx, e, c.hash)
-	case followsUndecoded && !u.awaitsDecoding(e.Aggregate, undecoded):
-		c.doubt = errFollowsUndecoded
+	default:
+		var err error
+		c, err = u.compareWithDeclined(ctx, e, c.hash)
+		if err != nil {
+			return comparison{}, err
+		}
+		if c.repeats {
+			return c, nil
+		}
+		if followsUndecoded && !u.awaitsDecoding(e.Aggregate, undecoded) {
+			c.doubt = errFollowsUndecoded
+		}
+	}
+	if !isKnown {
+		u.originals[string(c.hash)] = original{id: e.ID, running: true}
 	}
 	return c, nil
 }
 
-// onceRowsSQL selects what saga.Aggregate.DoubtOnce needs for an event of the type $3.
-var onceRowsSQL = `WITH chosen AS (SELECT id FROM ebb.sagas WHERE aggregate_type = $1 AND aggregate_id = $2
-	AND (kind IN ('create', 'extra_create') OR event_type = $3 AND NOT ` + RepeatSQL + `)) ` + selectChosenSQL
-
-// compareWithKnown compares an event that has the hash of another one. That makes it a repeat, except that the rule
-// once says nothing about a change itself. Its place among the aggregate's sagas then decides, so they are loaded.
+// compareWithKnown compares an event that has the hash of a stored one. That makes it a repeat, unless its rule is once.
 func (u *unitOfWork) compareWithKnown(ctx context.Context, e *Event, hash []byte) (comparison, error) {
-	if !u.store.catalog.uniqueRuleOf(e).Once || u.store.catalog.kindOf(e) != saga.Change {
-		return comparison{hash: hash, repeats: true}, nil
+	if u.store.catalog.uniqueRuleOf(e).Once {
+		return u.compareOnce(ctx, e, hash)
 	}
-	if u.isPartial(e.Aggregate) {
-		if err := u.loadMore(ctx, e.Aggregate, onceRowsSQL, e.Type); err != nil {
-			return comparison{}, err
-		}
-	}
-	l := u.aggs[e.Aggregate]
-	if l.err != nil {
-		return comparison{}, l.err
-	}
-	doubt := l.agg.DoubtOnce(saga.Event{ID: e.ID, Type: e.Type, Version: e.Version})
-	return comparison{hash: hash, repeats: doubt == nil, doubt: doubt}, nil
-}
-
-// doubtRepeatsAfter compares the rows again that have overtaken a new create. Its ingestion has loaded all later sagas.
-func (u *unitOfWork) doubtRepeatsAfter(create *Event) {
-	source := u.store.catalog.sourceSet().Get(create.Aggregate.Type)
-	isOnce := func(eventType string) bool {
-		return source.UniqueBy[eventType].Once && EventKindOf(source.Spec, eventType) == saga.Change
-	}
-	u.aggs[create.Aggregate].agg.DoubtRepeatsAfter(u.env, create.ID, isOnce)
+	return comparison{hash: hash, repeats: true}, nil
 }
 
 // awaitsDecoding reports whether an undecoded event will yet be decoded and compared. One that was canceled
@@ -239,49 +244,69 @@ func (u *unitOfWork) compareDecoded(ctx context.Context, k Key, id saga.ID, body
 		l.agg.ParkUncompared(u.env, id, c.doubt.Error())
 		return nil
 	}
+	if c.hash == nil { // the rule has changed to id
+		return nil
+	}
 	originals, err := u.findOriginals(ctx, [][]byte{c.hash}, []saga.ID{id})
 	if err != nil {
 		return err
 	}
 	same, found := originals[string(c.hash)]
-	if !found {
-		return nil
+	if found {
+		c, err = u.compareWithKnown(ctx, e, c.hash)
+	} else {
+		c, err = u.compareWithDeclined(ctx, e, c.hash)
 	}
-	c, err = u.compareWithKnown(ctx, e, c.hash)
-	if err != nil {
+	switch {
+	case err != nil:
 		return err
-	}
-	if c.doubt != nil {
+	case c.doubt != nil:
 		l.agg.ParkUncompared(u.env, id, c.doubt.Error())
-		return nil
+	case c.repeats:
+		l.agg.MarkRepeat(u.env, id, same.id)
 	}
-	l.agg.MarkRepeat(u.env, id, same.id)
 	return nil
 }
 
-// compareCancel compares a new cancel with the aggregate's stored ones. A cancel cannot wait to be decoded, so the
-// first one of its type is applied even without the value: it has nothing to repeat.
-func (u *unitOfWork) compareCancel(e *Event, stored []*knownCancel) comparison {
+// compareCancel compares a new cancel with the aggregate's stored ones, and with the declined rows. A cancel cannot wait to
+// be decoded, so the first one of its type is applied even without the value: it has nothing to repeat.
+func (u *unitOfWork) compareCancel(ctx context.Context, e *Event, stored []*knownCancel) (comparison, error) {
 	c := u.identify(e)
 	unknown := u.uniqueHash(e, unknownValue)
 	if c.doubt != nil {
 		c = comparison{hash: unknown}
 	}
-	hasHash := func(hash []byte) bool {
-		return slices.ContainsFunc(stored, func(k *knownCancel) bool { return bytes.Equal(k.uniqueHash, hash) })
-	}
+	original := findCancel(stored, c.hash)
 	switch {
 	case c.hash == nil:
 	case bytes.Equal(c.hash, unknown):
 		if slices.ContainsFunc(stored, func(k *knownCancel) bool { return k.eventType == e.Type }) {
 			c.doubt = errUncomparedCancel
 		}
-	case hasHash(c.hash):
+	case original != nil && u.store.catalog.uniqueRuleOf(e).Once && u.aggs[e.Aggregate].agg.HasAttemptFrom(original.limit):
+		c.doubt = errCancelOfLaterAttempt
+	case original != nil:
 		c.repeats = true
-	case hasHash(unknown):
+	case findCancel(stored, unknown) != nil:
 		c.doubt = errUncomparedCancel
+	default:
+		declined, err := u.compareWithDeclined(ctx, e, c.hash)
+		if declined.doubt != nil {
+			declined.doubt = errCancelAfterDeclined
+		}
+		return declined, err
 	}
-	return c
+	return c, nil
+}
+
+// findCancel returns the latest of the cancels that has a hash and is no repeat, or nil.
+func findCancel(cancels []*knownCancel, hash []byte) *knownCancel {
+	for _, c := range slices.Backward(cancels) {
+		if !c.repeats && bytes.Equal(c.uniqueHash, hash) {
+			return c
+		}
+	}
+	return nil
 }
 
 // CountRepeats returns the number of repeats that were read in the given period up to now, by source. It does not

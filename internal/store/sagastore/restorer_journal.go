@@ -38,10 +38,15 @@ const (
 	HeldEventsDecided EntryKind = "HeldEventsDecided"
 	// AggregateErased holds an Erasure.
 	AggregateErased EntryKind = "AggregateErased"
+	// RowsDeclined holds keys of ebb.declined_rows.
+	RowsDeclined EntryKind = "RowsDeclined"
 )
 
-// IsRegistration reports whether the entry registers a source or destination file.
-func (k EntryKind) IsRegistration() bool { return k == SourceRegistered || k == DestinationRegistered }
+// PrecedesEvents reports whether entries of the kind decide which calls an event causes. A recovery must apply them before it
+// ingests the lost events.
+func (k EntryKind) PrecedesEvents() bool {
+	return k == SourceRegistered || k == DestinationRegistered || k == RowsDeclined
+}
 
 // Entry is a journal entry: a change that cannot be derived from source, step and saga events.
 type Entry struct {
@@ -150,6 +155,7 @@ var restorers = map[EntryKind]restorer{
 		verify: `SELECT 'an operator has made the opposite choice after the restore' FROM jsonb_populate_record({{condition_choices}}, $1) j
 			JOIN ebb.condition_choices c USING (applied_at) WHERE c.conditions <> j.conditions`,
 	},
+	RowsDeclined: {apply: []string{insertDeclinedSQL}},
 	SessionRevoked: {apply: []string{
 		`INSERT INTO ebb.revoked_sessions SELECT * FROM jsonb_populate_record({{revoked_sessions}}, $1) ON CONFLICT DO NOTHING`,
 	}},
@@ -239,8 +245,8 @@ func checkpointRows(table string) string {
 	return fmt.Sprintf("jsonb_populate_recordset({{%s}}, $1::jsonb -> '%[1]s') j", table)
 }
 
-// RestoreEntry applies a lost journal entry at most once. Apply destination versions before lost
-// events are ingested, and all other entries between that and [Restorer.Restore]. It returns an
+// RestoreEntry applies a lost journal entry at most once. Apply an entry that [EntryKind.PrecedesEvents] before
+// lost events are ingested, and all others between that and [Restorer.Restore]. It returns an
 // *UnrestorableError, and changes no row, if the entry cannot be applied.
 func (rs *Restorer) RestoreEntry(ctx context.Context, e Entry) error {
 	r, known := restorers[e.Kind]

@@ -11,6 +11,9 @@ func (o *Order) checkEvent(e *Event) *Violation {
 	if e.Shown.Kind == "repeat" && !o.isRepeat(e) && !o.isUncompared(e) {
 		return o.Violation("T2/taken-for-repeat", "event %d is shown as a repeat, but is none", e.Number)
 	}
+	if violation := o.checkRuleOnce(e); violation != nil {
+		return violation
+	}
 	if e.Shown.State == "" || e.Shown.Kind == "repeat" {
 		return nil
 	}

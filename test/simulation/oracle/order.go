@@ -38,7 +38,8 @@ type Event struct {
 	Number  int
 	Type    string
 	Version int64
-	// Ref, Unwanted and Lacks describe the payload; see story.Move.
+	// Payload is the event's JSON. Ref, Unwanted and Lacks describe it; see story.Move.
+	Payload         string
 	Ref             int
 	Unwanted, Lacks string
 	Written         Moment
@@ -280,10 +281,11 @@ func (o *Order) earlierInLifecycle(e *Event) []*Event {
 	})
 }
 
-// isRepeat reports whether e is the same as an earlier event. Ebb may doubt that of a change under once, which then
-// counts as an event of its own. It still must not cause a call unless the operator says so; see checkRequest.
+// isRepeat reports whether e is the same as an earlier event. Under once, Ebb may doubt that of a change, or of a
+// create as checkRuleOnce allows. It then counts as an event of its own, but must not cause a call unless the operator says so; see
+// checkRequest.
 func (o *Order) isRepeat(e *Event) bool {
-	isDoubted := o.Project.Source.UniqueBy[e.Type] == "once" && e.Shown.Kind == "change"
+	isDoubted := o.Project.Source.UniqueBy[e.Type] == "once" && (e.Shown.Kind == "change" || e.isAttempt())
 	return o.matchesEarlierRow(e) && !isDoubted
 }
 
