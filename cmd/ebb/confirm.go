@@ -106,7 +106,7 @@ func (p preview) show(e *env) error {
 			return
 		}
 		replaced := "the filters and --dry-run"
-		if p.Action == bulk.Decide { // its arguments and options must be repeated
+		if p.Action == bulk.Decide || p.Action == bulk.ChooseConditions { // its arguments and options must be repeated
 			replaced = "--dry-run"
 		}
 		fmt.Fprintf(w, "Plan: %s. To execute exactly this plan, use --plan %s instead of %s.\n", escape(p.Summary), p.ID, replaced)

@@ -1,13 +1,16 @@
 package main
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"io"
+	"strconv"
 
 	"github.com/ebbline/ebb/cmd/internal/cmderr"
 	"github.com/ebbline/ebb/internal/ops/bulk"
 	"github.com/ebbline/ebb/internal/ops/conditions"
+	"github.com/ebbline/ebb/internal/ops/explain"
 	"github.com/ebbline/ebb/internal/ops/inspect"
 	"github.com/ebbline/ebb/internal/saga"
 	"github.com/ebbline/ebb/internal/wording"
@@ -17,8 +20,8 @@ import (
 type destinationConditionsCmd struct {
 	Name    string `arg:"" help:"Destination name."`
 	Version int    `arg:"" optional:"" help:"Version of its file. Defaults to the latest one that changed its conditions."`
-	Use     string `help:"Choose the old or the new conditions. Without it, the command only shows them." placeholder:"old|new" nonempty:""`
-	confirmFlags
+	Use     string `help:"Choose the old or the new conditions. Without it, the command shows what each would do." placeholder:"old|new" nonempty:""`
+	changeFlags
 	dbFlags
 }
 
@@ -27,7 +30,9 @@ func (destinationConditionsCmd) Help() string {
 apply. The choice covers every destination file that was applied together with this version, and also the calls whose
 turn comes later. You can therefore make it right after "ebb apply". It cannot be changed afterward.
 
-New events, and notices, always follow the new conditions.
+The plan lists what each choice sends and skips. The new conditions are refused while one of those orders lacks a step at
+a destination that was added, or has one at a destination that was removed. New events, and notices, always follow the
+new conditions.
 
 Examples:
 
@@ -40,7 +45,7 @@ func (c *destinationConditionsCmd) Run(e *env) error {
 	if err := c.checkChoice(choice); err != nil {
 		return err
 	}
-	r, err := e.openReader(c.dbFlags)
+	r, err := e.openOrders(c.dbFlags)
 	if err != nil {
 		return err
 	}
@@ -52,25 +57,23 @@ func (c *destinationConditionsCmd) Run(e *env) error {
 	if err != nil {
 		return err
 	}
+	cfg := inspectConfig(r.Env, r.Store)
 	if choice == "" {
-		return printOne(e, d, printConditionsQuestion)
-	}
-
-	plan := preview{
-		Header:   bulk.Header{Summary: "Use the " + c.Use + " conditions for the calls that were waiting"},
-		document: d,
-		print: func(w io.Writer) {
-			printDeployment(w, d)
-			fmt.Fprintln(w, conditions.Consequence(choice))
-		},
-	}
-	if c.DryRun {
-		return printOne(e, d, func(w io.Writer, _ conditions.Deployment) { plan.print(w) })
-	}
-	if d.Choice == nil { // otherwise nothing changes
-		if err := c.requireConfirmation(e, plan); err != nil {
+		plan, err := bulk.PreviewConditions(e.ctx, cfg, d)
+		if err != nil {
 			return err
 		}
+		return printOne(e, plan, printConditionsQuestion)
+	}
+	planID, err := c.approve(e, cfg, d, choice)
+	if err != nil {
+		return err
+	}
+	if c.DryRun {
+		return nil
+	}
+	if err := bulk.CheckConditions(e.ctx, cfg, d, choice, planID); err != nil {
+		return err
 	}
 	if err := r.Store.Operator.StoreConditionChoice(e.ctx, d.Destination, d.Version, choice, e.auditInfo(c.Reason)); err != nil {
 		return err
@@ -82,16 +85,42 @@ func (c *destinationConditionsCmd) Run(e *env) error {
 	return printOne(e, d, printConditionChoice)
 }
 
+// approve shows the plan of a choice and asks for confirmation, unless this is a dry run. It returns the plan's ID.
+func (c *destinationConditionsCmd) approve(e *env, cfg inspect.StatusConfig, d conditions.Deployment, choice saga.ConditionChoice) (string, error) {
+	plan, err := bulk.PreviewConditions(e.ctx, cfg, d)
+	if err != nil {
+		return "", err
+	}
+	if err := plan.Check(choice); err != nil {
+		return "", errors.Join(printOne(e, plan, printConditionsPlan), err)
+	}
+	shown := preview{
+		Header:   bulk.Header{ID: plan.ID, Action: bulk.ChooseConditions, Summary: "Use the " + c.Use + " conditions for the calls that were waiting"},
+		document: plan,
+		print: func(w io.Writer) {
+			printConditionsPlan(w, plan)
+			fmt.Fprintln(w, conditions.Consequence(choice))
+		},
+	}
+	switch {
+	case c.DryRun:
+		return plan.ID, shown.show(e)
+	case d.Choice != nil: // nothing changes
+		return "", nil
+	}
+	return cmp.Or(c.Plan, plan.ID), c.requireConfirmation(e, shown)
+}
+
 func (c *destinationConditionsCmd) checkChoice(choice saga.ConditionChoice) error {
 	switch {
-	case choice == "" && (c.Reason != "" || c.Yes):
+	case choice == "" && (c.Reason != "" || c.Yes || c.Plan != ""):
 		return cmderr.Usage(errors.New("missing --use old or --use new"))
 	case choice == "":
 		return nil
 	case !choice.IsValid():
 		return cmderr.Usage(errors.New("--use must be old or new"))
 	}
-	return c.check()
+	return c.check(false)
 }
 
 func printDeployment(w io.Writer, d conditions.Deployment) {
@@ -109,13 +138,47 @@ func printDeployment(w io.Writer, d conditions.Deployment) {
 	fmt.Fprintln(w)
 }
 
-func printConditionsQuestion(w io.Writer, d conditions.Deployment) {
-	printDeployment(w, d)
-	if d.Choice != nil {
-		printConditionChoice(w, d)
+// maxForecastOrders is how many orders a plan lists as text. Its totals and its JSON have all of them.
+const maxForecastOrders = 50
+
+func printConditionsPlan(w io.Writer, plan bulk.ConditionsPlan) {
+	printDeployment(w, plan.Deployment)
+	if plan.Choice != nil {
+		printConditionChoice(w, plan.Deployment)
 		return
 	}
-	printFix(w, "", suggest.Fix{Choice: d.Question()})
+	var rows [][]string
+	for _, t := range conditions.Totals(plan.Orders) {
+		rows = append(rows, []string{t.Destination, strconv.Itoa(t.Calls), conditions.Words(t.Old), conditions.Words(t.New), t.Turn.Words()})
+	}
+	printTable(w, "waiting call depends on this choice", []string{"DESTINATION", "CALLS", "IF OLD", "IF NEW", "WHEN"}, rows)
+	fmt.Fprintln(w)
+	for _, o := range plan.Orders[:min(len(plan.Orders), maxForecastOrders)] {
+		fmt.Fprintf(w, "%s %s\n", o.Aggregate, escape(o.AggregateID))
+		fmt.Fprintf(w, "  old  %s\n", o.Under(saga.OldConditions))
+		fmt.Fprintf(w, "  new  %s\n", o.Under(saga.NewConditions))
+		if !o.Mismatch.IsZero() {
+			fmt.Fprintf(w, "       refused: it %s\n", explain.DescribeMismatch(o.Mismatch))
+		}
+	}
+	if more := len(plan.Orders) - maxForecastOrders; more > 0 {
+		fmt.Fprintf(w, "and %s more, which --json lists\n", wording.Number(more))
+	}
+	if len(plan.Orders) > 0 {
+		fmt.Fprintln(w)
+	}
+}
+
+func printConditionsQuestion(w io.Writer, plan bulk.ConditionsPlan) {
+	printConditionsPlan(w, plan)
+	switch {
+	case plan.Choice != nil:
+	case plan.Refusal != nil:
+		fmt.Fprintf(w, "The new conditions are refused: %s.\n", escape(plan.Refusal.Reason))
+		printFix(w, "", suggest.Fix{Choice: plan.Refusal.WayOut})
+	default:
+		printFix(w, "", suggest.Fix{Choice: plan.Question()})
+	}
 }
 
 func printConditionChoice(w io.Writer, d conditions.Deployment) {

@@ -27,7 +27,8 @@ func TestDestinationConditions_ShowsAndChoosesOnce(t *testing.T) {
 	c.apply("crm", schemas.EventOrderCreated, "when: false", saga.Rules{Conditional: true})
 
 	shown := run(exitOK)
-	require.Contains(t, shown, "crm, version 2\n  old  when: true\n  new  when: false\n  1 earlier call waiting, 0 of them for this choice.")
+	require.Contains(t, shown, "crm, version 2\n  old  when: true\n  new  when: false\n  1 earlier call waiting.")
+	require.Contains(t, shown, "  old  crm: sent\n  new  crm: skipped\n")
 	require.Contains(t, shown, "ebb destination conditions crm 2 --use old --reason TEXT")
 
 	// The command has no registry, so it must leave a parked step to the compensator.
@@ -37,7 +38,8 @@ func TestDestinationConditions_ShowsAndChoosesOnce(t *testing.T) {
 	run(exitUsage, "--use", "new", "--yes")
 	run(exitUsage, "--use", "new", "--reason", "test")
 	run(exitOK, "--use", "new", "--dry-run")
-	run(exitOK, "2", "--use", "old", "--dry-run")
+	require.Contains(t, run(exitOK, "2", "--use", "old", "--dry-run"), "use --plan ")
+	run(exitUsage, "--use", "old", "--plan", "1", "--reason", "test", "--yes")
 
 	var printed string
 	for _, line := range testkit.ShellLines(readDoc(t, "guides/changes")) {

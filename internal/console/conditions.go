@@ -5,6 +5,7 @@ import (
 	"net/http"
 	"strconv"
 
+	"github.com/ebbline/ebb/internal/ops/bulk"
 	"github.com/ebbline/ebb/internal/ops/conditions"
 	"github.com/ebbline/ebb/internal/ops/explain"
 	"github.com/ebbline/ebb/internal/saga"
@@ -18,9 +19,44 @@ func conditionsPath(destination string, version int) string {
 
 // conditionsView is the data of the page on which an operator chooses the conditions of a deployment.
 type conditionsView struct {
-	conditions.Deployment
+	bulk.ConditionsPlan
 	Path string
 }
+
+// maxForecastOrders is how many orders the page lists. Its totals have all of them.
+const maxForecastOrders = 100
+
+// forecastTotal is a row of the page's totals.
+type forecastTotal struct {
+	Destination, Old, New, When string
+	Calls                       int
+}
+
+// Totals sums up what each choice does.
+func (v conditionsView) Totals() []forecastTotal {
+	var rows []forecastTotal
+	for _, t := range conditions.Totals(v.Orders) {
+		rows = append(rows, forecastTotal{t.Destination, conditions.Words(t.Old), conditions.Words(t.New), t.Turn.Words(), t.Calls})
+	}
+	return rows
+}
+
+// forecastOrder is a row of the page's orders.
+type forecastOrder struct{ Aggregate, AggregateID, Old, New, Refusal string }
+
+// Listed returns the first orders.
+func (v conditionsView) Listed() []forecastOrder {
+	var rows []forecastOrder
+	for _, o := range v.Orders[:len(v.Orders)-v.Unlisted()] {
+		rows = append(rows, forecastOrder{
+			o.Aggregate, o.AggregateID, o.Under(saga.OldConditions), o.Under(saga.NewConditions), explain.DescribeMismatch(o.Mismatch),
+		})
+	}
+	return rows
+}
+
+// Unlisted counts the orders that Listed omits.
+func (v conditionsView) Unlisted() int { return max(0, len(v.Orders)-maxForecastOrders) }
 
 // IfOld describes the choice of the old conditions.
 func (conditionsView) IfOld() string { return conditions.Consequence(saga.OldConditions) }
@@ -29,8 +65,16 @@ func (conditionsView) IfOld() string { return conditions.Consequence(saga.OldCon
 func (conditionsView) IfNew() string { return conditions.Consequence(saga.NewConditions) }
 
 func (c *Console) conditionsPage(r *http.Request) (conditionsView, error) {
+	plan, err := c.conditionsPlan(r)
+	return conditionsView{ConditionsPlan: plan, Path: conditionsPath(plan.Destination, plan.Version)}, err
+}
+
+func (c *Console) conditionsPlan(r *http.Request) (bulk.ConditionsPlan, error) {
 	d, err := c.deployment(r)
-	return conditionsView{Deployment: d, Path: conditionsPath(d.Destination, d.Version)}, err
+	if err != nil {
+		return bulk.ConditionsPlan{}, err
+	}
+	return bulk.PreviewConditions(r.Context(), c.StatusConfig, d)
 }
 
 // deployment returns the deployment of the version in the path.
@@ -50,7 +94,7 @@ func (c *Console) deployment(r *http.Request) (conditions.Deployment, error) {
 }
 
 type conditionsInput struct {
-	reasonInput
+	planInput
 	Use saga.ConditionChoice `json:"use"`
 }
 
@@ -60,6 +104,9 @@ func (c *Console) chooseConditions(r *http.Request, in conditionsInput, by sagas
 	}
 	d, err := c.deployment(r)
 	if err != nil {
+		return actionResult{}, err
+	}
+	if err := bulk.CheckConditions(r.Context(), c.StatusConfig, d, in.Use, in.Plan); err != nil {
 		return actionResult{}, err
 	}
 	if err := c.Store.Operator.ChooseConditions(r.Context(), d.Destination, d.Version, in.Use, by); err != nil {

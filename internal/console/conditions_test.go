@@ -55,11 +55,12 @@ func TestConditions_AreChosenFromTheOrdersPage(t *testing.T) {
 
 	page := b.get(path).text
 	require.Contains(t, page, "when: event.currency == &#34;&lt;EUR&gt;&#34;")
-	require.Contains(t, page, "1 earlier call waiting, 1 of them for this choice.")
+	require.Contains(t, page, "1 earlier call waiting.")
+	require.Contains(t, page, "<td>Sent</td><td>Skipped</td><td>At once</td>")
 	require.Contains(t, page, `action="/api`+path+`"`)
 	require.NotContains(t, b.sendAs(signin.Operator, "GET", path, "").text, `id="choose"`)
 
-	require.Equal(t, 303, b.post("/api"+path, url.Values{"use": {"old"}, "reason": {"they stay"}}).status)
+	require.Equal(t, 303, b.post("/api"+path, url.Values{"use": {"old"}, "reason": {"they stay"}, "plan": {planIn(t, page)}}).status)
 	require.Contains(t, b.get(path).text, "chose the old conditions")
 	require.NotContains(t, b.get("/aggregates/booking/1").text, "Conditions changed")
 	require.Contains(t, b.get("/audit").text, "Choose old conditions")

@@ -271,7 +271,7 @@ paths:
                     id: { type: string, minLength: 1, maxLength: 1024, description: The value of callback.id for the destination's response }
                     payload: { description: "The webhook's JSON payload, or a string that contains it" }
                 - type: object
-                  description: Only the vendor's ID. Ebb polls every pending step that has it, in either direction.
+                  description: Only the vendor's ID. Ebb polls every call or undo that has it, even a finished one.
                   required: [id]
                   additionalProperties: false
                   properties:
@@ -501,7 +501,7 @@ paths:
   /api/destinations/{name}/conditions/{version}:
     get:
       tags: [destinations]
-      summary: Retrieve the conditions that a deployment has changed
+      summary: Preview the choice between the old and the new conditions of a deployment
       description: The deployment is every file that was applied together with this version. The status is 404 if it changed no condition.
       x-role: viewer
       parameters: [{ $ref: "#/components/parameters/Name" }, { name: version, in: path, required: true, schema: { type: integer, minimum: 1 } }]
@@ -513,7 +513,7 @@ paths:
     post:
       tags: [destinations]
       summary: Choose the conditions for the calls that were waiting during a deployment
-      description: The choice also covers the calls whose turn comes later. Repeating it does nothing, and the opposite choice is refused.
+      description: The choice also covers the calls whose turn comes later. Repeating it does nothing, and the opposite choice is refused. So are the new conditions while the preview has a refusal.
       x-role: admin
       parameters: [{ $ref: "#/components/parameters/Name" }, { name: version, in: path, required: true, schema: { type: integer, minimum: 1 } }]
       requestBody:
@@ -524,7 +524,10 @@ paths:
               type: object
               required: [use, reason]
               additionalProperties: false
-              properties: { use: { enum: [old, new] }, reason: { $ref: "#/components/schemas/Reason" } }
+              properties:
+                use: { enum: [old, new] }
+                reason: { $ref: "#/components/schemas/Reason" }
+                plan: { type: string, description: The ID from a preview. The status is 409 if the choice would decide a call that it did not show. }
       responses:
         "200":
           description: The deployment, with its choice
@@ -978,6 +981,34 @@ components:
               new: { type: array, items: { type: string }, description: The conditions afterward. Absent if the destination was removed. }
               unsent: { type: integer, description: The calls from before the deployment that are still waiting }
               parked: { type: integer, description: Those of them that need action until the choice is made }
+        plan: { type: string, description: The ID of a preview. Absent once an operator has chosen. }
+        orders:
+          type: array
+          description: In a preview, the aggregates with a call that the choice decides
+          items:
+            type: object
+            required: [aggregate, aggregateId, calls]
+            properties:
+              aggregate: { type: string }
+              aggregateId: { type: string }
+              lacking: { type: array, items: { type: string }, description: Today's destinations at which it has no step }
+              dropped: { type: array, items: { type: string }, description: Its destinations that no longer receive its events }
+              calls:
+                type: array
+                items:
+                  type: object
+                  required: [sagaId, destination, old, new, turn]
+                  properties:
+                    sagaId: { type: string }
+                    destination: { type: string }
+                    old: { enum: [send, skip, reject, park, unknown] }
+                    new: { enum: [send, skip, reject, park, unknown] }
+                    turn: { enum: [now, later, unsure, follows] }
+        refusal:
+          type: object
+          description: Why the new conditions cannot be chosen. It is set if an aggregate has `lacking` or `dropped`.
+          required: [reason, wayOut]
+          properties: { reason: { type: string }, wayOut: { type: object, required: [question, answers] } }
         choice:
           type: object
           description: Absent until an operator has chosen

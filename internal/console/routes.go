@@ -73,7 +73,7 @@ var routeTable = []route{
 	{"GET", "/api/destinations/{name}/compensate", signin.Operator, query((*Console).planHold)},
 	{"POST", "/api/destinations/{name}/compensate", signin.Admin, actionHandler((*Console).releaseHold)},
 	{"GET", "/destinations/{name}/conditions/{version}", signin.Viewer, staticPage("conditions", (*Console).conditionsPage)},
-	{"GET", "/api/destinations/{name}/conditions/{version}", signin.Viewer, query((*Console).deployment)},
+	{"GET", "/api/destinations/{name}/conditions/{version}", signin.Viewer, query((*Console).conditionsPlan)},
 	{"POST", "/api/destinations/{name}/conditions/{version}", signin.Admin, actionHandler((*Console).chooseConditions)},
 
 	{"GET", "/sources", signin.Viewer, reloadingPage("sources", (*Console).sourcesPage)},

@@ -71,6 +71,15 @@ type ConditionHistory struct {
 	Registered int
 }
 
+// versionsOf returns the versions that have the name dest, which are those that its step can run under.
+func (h ConditionHistory) versionsOf(dest string) []TestedVersion {
+	return slices.DeleteFunc(slices.Clone(h.Versions), func(v TestedVersion) bool { return v.Dest != dest })
+}
+
+func (h ConditionHistory) hasOnlyNotices() bool {
+	return !slices.ContainsFunc(h.Versions, func(v TestedVersion) bool { return !v.Rules.IsNotice() })
+}
+
 // ConditionQuestion is why a step has parked with ReasonConditionChanged.
 type ConditionQuestion struct {
 	// Dest and Version identify the version that has reversed the verdict.
@@ -148,9 +157,9 @@ func (a *Aggregate) CanTestConditions(s *Saga, t *Step, rules *Rules) bool {
 // claimed. Otherwise, the step has parked or ended.
 func (a *Aggregate) FollowConditions(env Env, id ID, dest string, h ConditionHistory) (mayClaim bool) {
 	s, t := a.findStep(id, dest, Do)
-	own := slices.DeleteFunc(slices.Clone(h.Versions), func(v TestedVersion) bool { return v.Dest != dest })
+	own := h.versionsOf(dest)
 	latest := own[len(own)-1]
-	hasOnlyNotices := !slices.ContainsFunc(h.Versions, func(v TestedVersion) bool { return !v.Rules.IsNotice() })
+	hasOnlyNotices := h.hasOnlyNotices()
 	verdict, unanswered := chosenVerdict(h.Versions)
 	if t.InDoubt() {
 		return hasOnlyNotices || a.followConditionsAfterLoss(env, t, own, verdict, unanswered != nil)

@@ -75,7 +75,7 @@
 //	                 its time.                             Step.Asleep
 //
 //	Changed          A deployment changes whether a        Step.ConditionVersion        conditions.go
-//	conditions       waiting call is made.
+//	conditions       waiting call is made.                                              conditions_forecast.go
 //
 //	Pending results  OutcomePending: the result comes      Step.Abort                   pending.go
 //	                 later, by a poll or a callback.       Saga.TimedOut                deliver.go
@@ -105,7 +105,7 @@
 //	                                                       Step.RedoneAt                replay.go
 //
 //	Conflicts        A callback contradicts a final        Step.Conflict                conflict.go
-//	                 result, or a call in doubt is         Step.LeftRequest
+//	                 result, or a call in doubt is         Step.LeftRequest             recheck.go
 //	                 completed manually.
 //
 //	Lost history     A failover or a restore has lost      Saga.LostFrom, LostUntil     lost_history.go

@@ -7,10 +7,15 @@ import (
 )
 
 // TestConditions is a [sagastore.TestConditionsFunc].
-func (e *Endpoint) TestConditions(v *sagastore.Version, c sagastore.Claimed, responses map[string]sagastore.Response) saga.Verdict {
-	s, err := e.parse(v)
+func TestConditions(v *sagastore.Version, c sagastore.Claimed, responses map[string]sagastore.Response) saga.Verdict {
+	s, err := ParseVersion(v)
 	if err != nil {
 		return saga.VerdictUnknown
 	}
 	return render.TestConditions(s, Input(c, responses))
+}
+
+// TestConditions calls the function [TestConditions], for a worker.
+func (*Endpoint) TestConditions(v *sagastore.Version, c sagastore.Claimed, responses map[string]sagastore.Response) saga.Verdict {
+	return TestConditions(v, c, responses)
 }

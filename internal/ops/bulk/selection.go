@@ -39,6 +39,8 @@ const (
 	Decide Action = "decide"
 	// Compensate releases the sagas in a destination's compensation hold; see ReleaseHold.
 	Compensate Action = "compensate"
+	// ChooseConditions decides the calls that were waiting during a deployment; see PreviewConditions.
+	ChooseConditions Action = "choose-conditions"
 	// RetryDeadLetters and Dismiss apply to dead letters; see DeadLetterResolver.
 	RetryDeadLetters Action = "retry-dead-letters"
 	Dismiss          Action = "dismiss"

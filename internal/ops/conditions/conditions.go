@@ -1,7 +1,8 @@
 // Package conditions shows what a deployment has changed about the conditions of its destinations, so that an operator can
 // choose which of them decide the calls that were waiting. A deployment is the versions that were registered together.
 //
-// Package saga has the rule that parks those calls, and sagastore.Operator.ChooseConditions stores the choice.
+// Package saga has the rule that parks those calls, and sagastore.Operator.ChooseConditions stores the choice. Package bulk
+// saves a [Forecast] as a plan.
 package conditions
 
 import (
@@ -52,7 +53,7 @@ func (c Change) Remark() string {
 	case len(c.New) == 0:
 		return "Removed. Its waiting calls are still made under either choice."
 	}
-	return wording.Quantity(c.Unsent, "earlier call") + " waiting, " + wording.Number(c.Parked) + " of them for this choice."
+	return wording.Quantity(c.Unsent, "earlier call") + " waiting."
 }
 
 // Consequence describes a choice.

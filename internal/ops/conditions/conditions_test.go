@@ -107,12 +107,13 @@ func TestSplit_AsksAndNamesTheOtherCalls(t *testing.T) {
 	why := s.why()
 	require.Equal(t, "Conditions changed", why.Headline.Title)
 	require.Equal(t, "ebb destination conditions first 2", why.Next.Fix.Command())
-	require.Equal(t, "Order 1 also has a call to stock (made). Unlike a new placed event, this one does not go to second. "+
+	require.Equal(t, "Order 1 also has a call to stock (made). "+
 		"Should the calls that were waiting during the deployment follow the old conditions or the new ones? "+
 		"If they should finish as they began, run `ebb destination conditions first 2 --use old --reason TEXT`; "+
 		"Ebb sends the charge of order 1. "+
-		"If the change is meant for them too, run `ebb destination conditions first 2 --use new --reason TEXT`; "+
-		"Ebb skips the charge of order 1", why.Next.Choice.String())
+		"If the change is meant for them too, run `ebb destination conditions first 2`; "+
+		"Ebb refuses that for now, because the order has no step at second, so the new conditions could leave its work undone",
+		why.Next.Choice.String())
 	causes, err := inspect.StoppedCauses(t.Context(), s.StatusConfig)
 	require.NoError(t, err)
 	require.Len(t, causes, 1)

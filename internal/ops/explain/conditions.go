@@ -37,15 +37,19 @@ func (x *explainer) conditionsAdvice(t sagastore.StepView, q saga.ConditionQuest
 		underOld, underNew = underNew, underOld
 	}
 	choice := suggest.AskConditions(q.Dest, q.Version)
-	choice.Question = strings.Join(append(x.describeOtherCalls(t), choice.Question), " ")
+	choice.Question = x.describeOtherCalls(t) + " " + choice.Question
 	choice.Answers[0] = choice.Answers[0].WithNote(underOld)
 	choice.Answers[1] = choice.Answers[1].WithNote(underNew)
+	if mismatch := x.Words.Subscribers.MismatchOf(x.saga.Aggregate); !mismatch.IsZero() {
+		refusal := "Ebb refuses that for now, because the " + x.noun() + " " + DescribeMismatch(mismatch)
+		choice.Answers[1] = suggest.ShowConditions(q.Dest, q.Version).If(choice.Answers[1].If).WithNote(refusal)
+	}
 	return suggest.ShowConditions(q.Dest, q.Version).WithChoice(choice)
 }
 
-// describeOtherCalls returns sentences about the calls of the order besides t, other than notices. They show whether another
+// describeOtherCalls returns a sentence about the calls of the order besides t, other than notices. It shows whether another
 // destination does the same work. The calls of the same event come first.
-func (x *explainer) describeOtherCalls(t sagastore.StepView) []string {
+func (x *explainer) describeOtherCalls(t sagastore.StepView) string {
 	otherEvents := slices.DeleteFunc(slices.Clone(x.saga.Aggregate.Sagas), func(s *saga.Saga) bool {
 		return s.ID == x.saga.ID || s.Kind == saga.Repeat || s.State == saga.Compensated
 	})
@@ -67,14 +71,10 @@ func (x *explainer) describeOtherCalls(t sagastore.StepView) []string {
 	}
 
 	order := wording.Capitalize(x.noun()) + " " + x.saga.Aggregate.Key
-	sentences := []string{order + " has no other call."}
-	if len(calls) > 0 {
-		sentences[0] = order + " also has " + wording.Agree(len(calls), "a call to ", "calls to ") + wording.List(calls) + "."
+	if len(calls) == 0 {
+		return order + " has no other call."
 	}
-	if missing := x.unplannedDestinations(); len(missing) > 0 {
-		sentences = append(sentences, "Unlike a new "+x.saga.EventType+" event, this one does not go to "+wording.List(missing)+".")
-	}
-	return sentences
+	return order + " also has " + wording.Agree(len(calls), "a call to ", "calls to ") + wording.List(calls) + "."
 }
 
 // describeFate says in a few words whether a call is made.
@@ -97,12 +97,38 @@ func describeFate(t *saga.Step) string {
 	return "not sent yet"
 }
 
-// unplannedDestinations returns the destinations that now receive events like the saga's, but have no step in it.
-func (x *explainer) unplannedDestinations() []string {
-	subscribers := x.Words.Subscribers[SourceEvent{x.saga.Aggregate.Type, x.saga.EventType}]
-	return slices.DeleteFunc(slices.Clone(subscribers), func(name string) bool {
-		return slices.ContainsFunc(x.saga.Saga.Steps, func(t *saga.Step) bool {
-			return t.Dest == name || slices.Contains(t.Rules.LaterNames, name)
-		})
-	})
+// Subscribers holds the sorted names of the destinations that now receive each type of event, except for notices.
+type Subscribers map[SourceEvent][]string
+
+// SubscribersOf returns the Subscribers of all registered versions, which must be sorted by name and version.
+func SubscribersOf(versions []*sagastore.Version) Subscribers {
+	subscribers := Subscribers{}
+	latest := sagastore.Latest(versions)
+	for _, v := range versions {
+		if v != latest[v.Name] || v.Removed || v.Rules.IsNotice() {
+			continue
+		}
+		for _, eventType := range v.EventTypes {
+			event := SourceEvent{Source: v.Aggregate, EventType: eventType}
+			subscribers[event] = append(subscribers[event], v.Name)
+		}
+	}
+	return subscribers
+}
+
+// MismatchOf compares the destinations of an aggregate with s.
+func (s Subscribers) MismatchOf(a *saga.Aggregate) saga.Mismatch {
+	return a.MismatchWith(func(eventType string) []string { return s[SourceEvent{a.Type, eventType}] })
+}
+
+// DescribeMismatch says why an order cannot follow the new conditions. The order is the subject that precedes it.
+func DescribeMismatch(m saga.Mismatch) string {
+	var clauses []string
+	if len(m.Lacking) > 0 {
+		clauses = append(clauses, "has no step at "+wording.List(m.Lacking)+", so the new conditions could leave its work undone")
+	}
+	if len(m.Dropped) > 0 {
+		clauses = append(clauses, "has a call to "+wording.List(m.Dropped)+", unlike a new one, so the new conditions could do its work twice")
+	}
+	return strings.Join(clauses, ", and ")
 }

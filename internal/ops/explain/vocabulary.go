@@ -16,8 +16,7 @@ type Vocabulary struct {
 	// RedactsSince is each destination's latest version that redacts more than the one before. The API
 	// error of a step with an earlier version may have been stored without those rules.
 	RedactsSince map[string]int
-	// Subscribers holds the sorted names of the destinations that now receive each type of event, except for notices.
-	Subscribers map[SourceEvent][]string
+	Subscribers  Subscribers
 }
 
 // SourceEvent is a type of event of one source.

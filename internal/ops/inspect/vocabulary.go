@@ -10,7 +10,6 @@ import (
 	"github.com/ebbline/ebb/internal/ops/explain"
 	"github.com/ebbline/ebb/internal/parse/apierror"
 	"github.com/ebbline/ebb/internal/saga"
-	"github.com/ebbline/ebb/internal/store/sagastore"
 	"github.com/ebbline/ebb/internal/wording"
 )
 
@@ -26,7 +25,7 @@ func loadVocabulary(ctx context.Context, versions Versions) (explain.Vocabulary,
 		return explain.Vocabulary{}, err
 	}
 	words := explain.Vocabulary{Labels: map[string]wording.Labels{}, RedactsSince: map[string]int{}}
-	words.Subscribers = subscribersOf(list)
+	words.Subscribers = explain.SubscribersOf(list)
 	// redacted holds the header names and body paths of each destination's previous version.
 	redacted := map[string][]string{}
 	for _, v := range list { // in ascending order
@@ -50,22 +49,6 @@ func loadVocabulary(ctx context.Context, versions Versions) (explain.Vocabulary,
 		words.Labels[v.Name] = file.Labels
 	}
 	return words, nil
-}
-
-// subscribersOf returns explain.Vocabulary.Subscribers.
-func subscribersOf(versions []*sagastore.Version) map[explain.SourceEvent][]string {
-	subscribers := map[explain.SourceEvent][]string{}
-	latest := sagastore.Latest(versions)
-	for _, v := range versions {
-		if v != latest[v.Name] || v.Removed || v.Rules.IsNotice() {
-			continue
-		}
-		for _, eventType := range v.EventTypes {
-			event := explain.SourceEvent{Source: v.Aggregate, EventType: eventType}
-			subscribers[event] = append(subscribers[event], v.Name)
-		}
-	}
-	return subscribers
 }
 
 // redactsSinceArg returns the argument @redacts_since of failureNameSQL.

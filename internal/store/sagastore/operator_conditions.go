@@ -61,6 +61,8 @@ func readConditionChoices(ctx context.Context, db rowsReader) (ConditionChoices,
 // registered. The choice covers every version of that deployment, and the steps that park only later. It releases the
 // first steps that have parked already, and Sweep releases the rest. Repeating a choice changes nothing.
 //
+// The caller must first check that the waiting orders allow the choice; see bulk.CheckConditions.
+//
 // Errors: ErrUnknownVersion, ErrNoReason, ErrConditionsChosen.
 func (o *Operator) ChooseConditions(ctx context.Context, name string, version int, conditions saga.ConditionChoice, by Action) error {
 	if err := o.StoreConditionChoice(ctx, name, version, conditions, by); err != nil {
@@ -183,29 +185,4 @@ func (o *Operator) retestSteps(ctx context.Context, q endedQuestion) (restarted 
 		return nil
 	})
 	return restarted, err
-}
-
-// WaitingCalls counts the unsent calls of a destination that were planned before one of its versions.
-type WaitingCalls struct {
-	// Unsent counts those that Ebb has yet to send or skip. Parked counts the ones among them that wait for the choice of
-	// conditions for that version's deployment.
-	Unsent int64 `json:"unsent"`
-	Parked int64 `json:"parked"`
-}
-
-const waitingCallsSQL = `SELECT count(*), count(*) FILTER (WHERE t.reason_code = '` + string(saga.ReasonConditionChanged) + `'
-	AND starts_with(t.reason_arg, $1 || ' ' || $2::int || ' '))
-FROM ebb.sagas s JOIN ebb.steps t ON t.saga_id = s.id
-WHERE (s.state = 'RUNNING' OR s.reopened) AND t.direction = 'do' AND t.state IN ('EXPECTED', 'WAITING', 'READY', 'PARKED')
-	AND t.doubt IN ('', 'history')
-	AND (t.destination = ANY ($3) OR t.destination = $1 AND coalesce(nullif(t.condition_version, 0), t.spec_version) < $2::int)`
-
-// CallsWaitingBefore counts the calls to which the choice of conditions for the deployment of v may apply. It omits the
-// events that Ebb has not read yet.
-func (vs *Views) CallsWaitingBefore(ctx context.Context, v *Version) (WaitingCalls, error) {
-	var calls WaitingCalls
-	if err := vs.pool.QueryRow(ctx, waitingCallsSQL, v.Name, v.Version, v.FormerNames).Scan(&calls.Unsent, &calls.Parked); err != nil {
-		return calls, fmt.Errorf("count the waiting calls of %s: %w", v.Name, err)
-	}
-	return calls, nil
 }

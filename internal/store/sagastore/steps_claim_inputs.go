@@ -93,7 +93,7 @@ func (u *unitOfWork) loadForClaim(
 	return inputs, u.finish(ctx, l)
 }
 
-func (s *Steps) queueInputs(b *pgx.Batch, req ClaimRequest, ids []pgtype.UUID, inputs map[saga.ID]*requestInput) {
+func (s *Steps) queueEvents(b *pgx.Batch, ids []pgtype.UUID, inputs map[saga.ID]*requestInput) {
 	b.Queue(inputEventsSQL, ids).Query(func(rows pgx.Rows) error {
 		for rows.Next() {
 			var sagaID saga.ID
@@ -110,6 +110,10 @@ func (s *Steps) queueInputs(b *pgx.Batch, req ClaimRequest, ids []pgtype.UUID, i
 		}
 		return rows.Err()
 	})
+}
+
+func (s *Steps) queueInputs(b *pgx.Batch, req ClaimRequest, ids []pgtype.UUID, inputs map[saga.ID]*requestInput) {
+	s.queueEvents(b, ids, inputs)
 	b.Queue(inputRequestsSQL, ids, req.Destination, req.Direction.String()).Query(func(rows pgx.Rows) error {
 		for rows.Next() {
 			var sagaID saga.ID

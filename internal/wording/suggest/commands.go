@@ -269,6 +269,11 @@ func Replay(destination string, first, last time.Time) Command {
 	return c.withValue("--until", until.Format(time.RFC3339Nano)).withReason().withStake(final)
 }
 
+// ReplayAggregate sends a destination the events of one aggregate that it has missed.
+func ReplayAggregate(destination, ref string) Command {
+	return command("replay", destination, ref).withReason().withStake(final)
+}
+
 // AndWait makes a bulk command return only when its operation has finished.
 func (c Command) AndWait() Command {
 	c.wait = true
