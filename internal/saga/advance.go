@@ -20,6 +20,7 @@ var (
 		(*Aggregate).decideCancel,
 		(*Aggregate).parkLaterAttempts,
 		(*Aggregate).reviveDroppedCalls,
+		(*Aggregate).undoRevivedSagas,
 	}
 	// sagaTransitions carry out those decisions.
 	sagaTransitions = []automaticTransition{

@@ -11,7 +11,8 @@ import "slices"
 //
 // The call's saga is first compensated like any other. It then runs again, and its dropped calls
 // park like those of an event that arrives after the cancel. This happens once to each saga, so an
-// operator who compensates it again has the last word.
+// operator who compensates it again has the last word. If one of its calls has been undone, the saga
+// can never be complete, so it is compensated again once its parked calls are settled.
 //
 // For an owed call that has been made, see repaid_undo.go.
 
@@ -98,6 +99,27 @@ func (s *Saga) revive(env Env) {
 			t.moveTo(Skipped)
 		}
 	}
+}
+
+// undoRevivedSagas compensates each revived saga that would otherwise complete without a call that
+// has been undone.
+func (a *Aggregate) undoRevivedSagas(env Env) (changed bool) {
+	for _, s := range a.Sagas {
+		if !s.isForward() || !s.hasLostCallToUndo() || !s.callsAreDone() || s.LacksCall() {
+			continue
+		}
+		if create := a.latestUndoneCreateBefore(s); create != nil {
+			s.inheritCancel(create)
+		}
+		a.startFailing(env, s, Step{}, 0, reasonFailedWithCreate)
+		changed = true
+	}
+	return changed
+}
+
+// hasLostCallToUndo reports whether s was revived after one of its calls had been undone.
+func (s *Saga) hasLostCallToUndo() bool {
+	return s.OutlivesCreate && slices.ContainsFunc(s.Steps, func(t *Step) bool { return s.Undone(t) && !s.undoOf(t).UndoneByRedo })
 }
 
 // callsRevivedSince returns a consequence for each dropped call that has parked since old, or that

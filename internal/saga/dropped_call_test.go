@@ -43,8 +43,8 @@ func TestDroppedCall_ParksAndOutlastsFurtherCancels(t *testing.T) {
 			o.Cancel(o.env, CancelLimit(4), "canceled again")
 			require.True(t, payback.isParkedWithoutCreate())
 			require.NoError(t, o.RetryAndPark(o.env, returned.ID, "payback", Do))
-			o.succeedAll()
-			require.Equal(t, Succeeded, payback.State)
+			o.run(wording.Undone, "do payback")
+			require.Equal(t, Compensated, returned.State, "its points have been undone")
 		})
 	}
 }

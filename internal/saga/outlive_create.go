@@ -181,7 +181,7 @@ func (a *Aggregate) withdrawProtection(s *Saga) {
 // before its create.
 func (a *Aggregate) joinNewLifecycles(env Env) (changed bool) {
 	for s, create := range forwardWithCreates(a.Sagas) {
-		if !s.OutlivesCreate || create == nil {
+		if !s.OutlivesCreate || create == nil || s.hasLostCallToUndo() {
 			continue
 		}
 		// The new create must stand, follow every cancel, and no longer be able to become an extra

@@ -29,13 +29,13 @@ func (o *Order) checkRequest(r Request) *Violation {
 
 // isOwedAgain reports whether an undone event was reopened, and an operator has let it go on before a moment.
 //
-// A later event is reopened if it has a call that would leave a debt, such as the refund of a return, and no undo covers that.
-// It is then like an event that has arrived after the cancel. See docs/reference/states.md.
+// A later event is reopened if it has an owed call, such as the refund of a return. It is then like an event that has arrived
+// after the cancel. See docs/reference/states.md.
 func (o *Order) isOwedAgain(e *Event, m Moment) bool {
-	isLastingDebt := func(d story.Destination) bool { return d.OnRejected == "park" && !d.HasUndo() }
+	isOwed := func(d story.Destination) bool { return d.OnRejected == "park" && !d.HasUndo() }
 	isDecision := func(a Action) bool { return a.Event == e.Number && e.Undoing.Before(a.Taken) && a.Taken.Before(m) }
-	mayBeReopened := e.Shown.Kind == "change" && !o.Project.IsPivotEvent(e.Type)
-	return mayBeReopened && slices.ContainsFunc(o.Project.Receivers(e.Type), isLastingDebt) && slices.ContainsFunc(o.Actions, isDecision)
+	mayBeReopened := e.Shown.Kind == "change" || e.Shown.Kind == "cancel"
+	return mayBeReopened && slices.ContainsFunc(o.Project.Receivers(e.Type), isOwed) && slices.ContainsFunc(o.Actions, isDecision)
 }
 
 func (o *Order) checkNotTooLate(r Request) *Violation {
