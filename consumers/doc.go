@@ -87,7 +87,8 @@
 //
 // Return [RetryAfter] for a 429. Return a 5xx or a timeout unchanged, and never as [Unavailable],
 // because the call may have taken effect. To keep a 5xx from parking the step, set "idempotent: true"
-// or implement [Finder]. If the API needs longer to recover, raise retry.max_attempts.
+// or implement [Finder]. If the API needs longer to recover, raise retry.base. Setting
+// retry.max_attempts makes a call count as rejected if Find does not find it after the last attempt.
 //
 // An idempotent handler may leave its transient errors unclassified. If it classifies them, a cancel
 // need not wait for a call that was never sent.

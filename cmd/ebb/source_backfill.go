@@ -12,6 +12,7 @@ import (
 	"github.com/ebbline/ebb/internal/ops/backfill"
 	"github.com/ebbline/ebb/internal/ops/bulk"
 	"github.com/ebbline/ebb/internal/recovery"
+	"github.com/ebbline/ebb/internal/recovery/declined"
 	"github.com/ebbline/ebb/internal/recovery/republish"
 	"github.com/ebbline/ebb/internal/sources"
 	"github.com/ebbline/ebb/internal/store/sagastore"
@@ -179,7 +180,8 @@ func (c *sourceBackfillCmd) decline(e *env, s *service.Session, plan backfillPla
 	if c.DryRun {
 		return nil
 	}
-	result.Declined, err = backfill.Decline(e.ctx, s.Pool, c.Name, e.auditInfo(c.Reason))
+	cfg := declined.Config{Env: s.Env, Store: s.Store, Decoder: s.Codec}
+	result.Declined, err = backfill.Decline(e.ctx, cfg, c.Name, e.auditInfo(c.Reason))
 	if err != nil {
 		return err
 	}

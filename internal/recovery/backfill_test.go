@@ -164,7 +164,7 @@ func TestBackfill_IsFinishedAfterAnInterruption(t *testing.T) {
 	s.write("2", "returned")
 
 	require.NotEmpty(t, s.question())
-	_, err := backfill.Decline(t.Context(), s.pool, "order", by)
+	_, err := backfill.Decline(t.Context(), s.declinedConfig(), "order", by)
 	require.ErrorIs(t, err, backfill.ErrUnfinished)
 	require.NoError(t, s.repair().Err())
 	s.requireCalls("placed shipped returned")
@@ -232,7 +232,7 @@ func TestBackfill_QuestionIsRestoredWithItsSource(t *testing.T) {
 	require.Contains(t, backfill.Warnings(t.Context(), s.pool, "trip")[0], "already had 1 row ")
 
 	for _, want := range []bool{true, false} {
-		declined, err := backfill.Decline(t.Context(), s.pool, "trip", by)
+		declined, err := backfill.Decline(t.Context(), s.declinedConfig(), "trip", by)
 		require.NoError(t, err)
 		require.Equal(t, want, declined)
 	}

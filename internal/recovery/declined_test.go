@@ -72,7 +72,8 @@ func TestDeclined_ValuesSurviveARestoreAndThePruningOfTheirRows(t *testing.T) {
 	s := setupShop(t, shopOptions{columns: serialID + insertTime, remote: true, dated: rows})
 	s.setRule("$.name")
 	restore := s.backUp()
-	require.NoError(t, declined.Keep(t.Context(), s.declinedConfig(), "order"))
+	_, err := backfill.Decline(t.Context(), s.declinedConfig(), "order", by)
+	require.NoError(t, err)
 	s.exec("DELETE FROM public.outbox")
 	s.publishOwn()
 	s.place("1", "handled") // the recovery is the first to read it

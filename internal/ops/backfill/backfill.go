@@ -196,8 +196,10 @@ func (q *Question) missedSince() time.Time {
 // ErrUnfinished means that a backfill has begun, and may have sent some of its rows.
 var ErrUnfinished = errors.New("a backfill is unfinished")
 
-// Decline answers that none of the rows needs delivery. It reports whether the question was open.
-func Decline(ctx context.Context, db cdc.Writer, source string, by sagastore.Action) (bool, error) {
+// Decline answers that none of the rows needs delivery, and keeps their unique_by values. It reports whether the question was
+// open.
+func Decline(ctx context.Context, cfg declined.Config, source string, by sagastore.Action) (bool, error) {
+	db := cfg.Pool
 	gaps, err := cdc.OpenGaps(ctx, db)
 	if err != nil {
 		return false, err
@@ -215,6 +217,9 @@ func Decline(ctx context.Context, db cdc.Writer, source string, by sagastore.Act
 	}
 	if q == nil {
 		return false, nil
+	}
+	if err := declined.Keep(ctx, cfg, source); err != nil {
+		return false, err
 	}
 	return true, sagastore.AcceptLoss(ctx, db, "source", source, by)
 }

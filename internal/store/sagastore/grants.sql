@@ -48,7 +48,7 @@ BEGIN
 
 		-- Events and their sagas.
 		(engine,   'USAGE ON SEQUENCE ebb.completion'),
-		(engine,   'SELECT ON ebb.backpressure, ebb.erased_events, ebb.erased_payloads, ebb.key_secret,
+		(engine,   'SELECT ON ebb.backpressure, ebb.declined_rows, ebb.erased_events, ebb.erased_payloads, ebb.key_secret,
 			ebb.lost_periods, ebb.paused_destinations, ebb.retention, ebb.workers'),
 		(engine,   'SELECT, INSERT ON ebb.calls, ebb.events, ebb.outbox, ebb.requests'),
 		(engine,   'SELECT, INSERT, UPDATE ON ebb.cancel_markers, ebb.cancels, ebb.compensation_holds, ebb.dead_letters,
