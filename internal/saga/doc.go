@@ -89,7 +89,7 @@
 //	                 is running or completed.              Step.SetAside
 //
 //	Repeats          The source's unique_by finds that     Saga.Kind Repeat             repeat.go
-//	                 an event was written twice.
+//	                 an event was written twice.                                        repeat_once.go
 //
 //	Giving up        An operator skips a call or an undo   Step.GivenUp, SentAnyway     give_up.go
 //	                 with SkipStep, or a rejected undo     Step.EffectRemains           stop_undo.go
