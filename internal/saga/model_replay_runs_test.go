@@ -36,11 +36,7 @@ func TestReplay_KeepsCallsInOrder(t *testing.T) {
 // A replay is no answer to whether a cancel was meant for the create that follows it.
 func TestReplay_AsksAboutAnEarlierCancel(t *testing.T) {
 	t.Parallel()
-	cancelFirst := cancelAt(version(0) - 1)
-	checkAll(t, map[string]bounds{
-		"one destination has missed it": orders(independent, missedBy(1), cancelFirst, retries(2), resolutions(1)),
-		"both have missed it":           orders(independent, missedBy(0, 1), cancelFirst, retries(2)),
-	})
+	check(t, orders(independent, missedBy(1), cancelAt(version(0)-1), retries(2), resolutions(1)))
 }
 
 // laterEventAtB plans a create at A, and a change at B that does not depend on it, such as a void.

@@ -226,7 +226,10 @@ func mutations() []mutation {
 			{"operator.go", "if a.mustBeUndoneBefore(owed, basis)", "$0 && !MUTATED"},
 		}},
 		{"a create runs after a cancel of no create", orders(strayCancel), []edit{
-			{"ingest.go", "if s.Kind == Create && a.CancelLimit != 0", "$0 && !MUTATED"},
+			{"ingest.go", "if a.followsUnmatchedCancel(s)", "$0 && !MUTATED"},
+		}},
+		{"a replay sends a create after a cancel of no create", orders(independent, missedBy(1), cancelAt(version(0)-1)), []edit{
+			{"join.go", "t.parkAsCanceledFirst()", "if !MUTATED { $0 }"},
 		}},
 		{"a saga completes despite expected steps", faulty, []edit{
 			{"advance.go", "if t.Dir == Do && !t.unblocksDependents()", "$0 && !(MUTATED && t.State == Expected)"},

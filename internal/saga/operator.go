@@ -38,7 +38,7 @@ var (
 	ErrNotInDoubt = errors.New("step is not in doubt")
 	// ErrNoEffect is returned by ResolveHappened for a step whose own request is known not to have
 	// taken effect.
-	ErrNoEffect = errors.New("the request was never sent or had no effect; if you did the work yourself, use `ebb saga record manual`")
+	ErrNoEffect = errors.New("the request was never sent or had no effect")
 	// ErrDebt is returned by Compensate for a later event with a call that is owed. The order would
 	// stand, and nothing would show that the call is missing.
 	ErrDebt = errors.New("a call is still owed, and undoing the event would hide that; retry it, complete it manually, " +

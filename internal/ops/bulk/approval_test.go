@@ -126,20 +126,20 @@ func TestHappened_RefusesACallThatWasNeverSent(t *testing.T) {
 	r.placeAfterCancel("1")
 
 	plan := r.plan(recording(explain.Happened, parkedAtPay))
-	require.Equal(t, []PlannedSteps{{Destination: "pay", Effect: Unchanged, Reason: saga.ErrNoEffect.Error(), Steps: 1}}, plan.Steps)
+	require.Equal(t, []PlannedSteps{{Destination: "pay", Effect: Unchanged, Reason: resolve.ErrNoEffect.Error(), Steps: 1}}, plan.Steps)
 	require.Zero(t, plan.Items)
 
 	// The refusal precedes the question about the missing response.
 	d := Decision{Saga: r.latestSaga().ID, Request: resolve.Request{Action: explain.Happened, Destination: "pay"}}
 	_, err := d.Preview(t.Context(), r.StatusConfig)
-	require.ErrorIs(t, err, saga.ErrNoEffect)
+	require.ErrorIs(t, err, resolve.ErrNoEffect)
 	require.ErrorContains(t, err, "record manual")
 	require.True(t, IsRejected(err))
 
 	// Giving up does not make it more likely.
 	r.skip("pay")
 	_, err = d.Preview(t.Context(), r.StatusConfig)
-	require.ErrorIs(t, err, saga.ErrNoEffect)
+	require.ErrorIs(t, err, resolve.ErrNoEffect)
 }
 
 func TestHappened_RefusesADeclinedRefund(t *testing.T) {
@@ -149,7 +149,7 @@ func TestHappened_RefusesADeclinedRefund(t *testing.T) {
 	r.Play("1", wording.NeedsAction, "{ event: placed, "+charged+" }", refundDeclined)
 
 	plan := r.plan(recording(explain.Happened, parkedAtPay))
-	require.Equal(t, []PlannedSteps{{Destination: "pay", Effect: Unchanged, Reason: saga.ErrNoEffect.Error(), Steps: 1}}, plan.Steps)
+	require.Equal(t, []PlannedSteps{{Destination: "pay", Effect: Unchanged, Reason: resolve.ErrNoEffect.Error(), Steps: 1}}, plan.Steps)
 	require.Zero(t, plan.Items)
 }
 

@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/ebbline/ebb/internal/ops/inspect"
+	"github.com/ebbline/ebb/internal/ops/resolve"
 	"github.com/ebbline/ebb/internal/saga"
 	"github.com/ebbline/ebb/internal/store/sagastore"
 )
@@ -31,7 +32,7 @@ var rejections = []error{
 	saga.ErrRedoWithoutUndo, saga.ErrBeingRedone, saga.ErrCallMoved,
 	saga.ErrUndoNotRejected, saga.ErrUndoInDoubt, saga.ErrDependentInDoubt, saga.ErrUndoStarting,
 	saga.ErrConditionChanged, sagastore.ErrConditionsChosen, sagastore.ErrLongerPause, sagastore.ErrOtherPause,
-	saga.ErrStillNeeded, saga.ErrEffectUnknown, saga.ErrNoEffect, ErrBlocked, ErrEmptyPlan, ErrState, ErrStale, ErrChanged,
+	saga.ErrStillNeeded, saga.ErrEffectUnknown, resolve.ErrNoEffect, ErrBlocked, ErrEmptyPlan, ErrState, ErrStale, ErrChanged,
 }
 
 func isAnyOf(err error, targets ...error) bool {

@@ -31,6 +31,8 @@ var (
 	ErrUnconfirmed = errors.New("the undo cannot be built from this response")
 	// ErrNotSuccess means that Request.Response contradicts the action.
 	ErrNotSuccess = errors.New("by the result rules, the response is not a success")
+	// ErrNoEffect takes the place of saga.ErrNoEffect, and says what to do instead.
+	ErrNoEffect = errors.New(saga.ErrNoEffect.Error() + "; if you did the work yourself, use `ebb saga record manual`")
 )
 
 // Request is an operator's decision.
@@ -147,7 +149,7 @@ func (r Request) Verdict() string {
 }
 
 // Apply applies the decision to the saga. Retries and cancels are handled by package bulk. Apply
-// may return ErrInvalid, ErrUnconfirmed, ErrNotSuccess or a saga store error.
+// may return ErrInvalid, ErrUnconfirmed, ErrNotSuccess, ErrNoEffect or a saga store error.
 func Apply(ctx context.Context, store *sagastore.Store, id saga.ID, r Request, by sagastore.Action) error {
 	if err := r.Validate(); err != nil {
 		return err
@@ -204,6 +206,9 @@ func markSucceeded(ctx context.Context, store *sagastore.Store, id saga.ID, dir 
 		err = store.Operator.ResolveManually(ctx, id, r.Destination, dir, r.Reference, resolution, by)
 	} else {
 		err = store.Operator.ResolveHappened(ctx, id, r.Destination, dir, resolution, by)
+	}
+	if errors.Is(err, saga.ErrNoEffect) {
+		return ErrNoEffect
 	}
 	if errors.Is(err, ErrUnconfirmed) {
 		return unusable // without the store's context
