@@ -226,7 +226,9 @@ func (o *Order) covers(cancel, create *Event) bool {
 // isCareful reports whether the service has written one create, and then only events that the files provide for.
 func (o *Order) isCareful() bool {
 	hasPivot := slices.ContainsFunc(o.Project.Destinations, func(d story.Destination) bool { return d.Pivot != "" })
-	events := filter(o.Events, func(e *Event) bool { return !o.matchesEarlierRow(e) })
+	// Under once, a later create counts if checkRuleOnce lets Ebb ask about it, and no cancel has answered that question.
+	isOpenAttempt := func(e *Event) bool { return e.isAttempt() && !o.mayBeCanceled(e) }
+	events := filter(o.Events, func(e *Event) bool { return !o.matchesEarlierRow(e) || isOpenAttempt(e) })
 	for i, e := range events {
 		switch {
 		case e.Lacks != "", e.lacksTime(), e.Unwanted != "", (e.Type == story.Placed) != (i == 0):
