@@ -98,7 +98,9 @@ func haveSameValues(a, b *sources.Spec) bool {
 // mappingOf returns the parts of a file that decide which event a row is.
 func mappingOf(s *sources.Spec) []string {
 	f := s.Fields
-	return []string{string(s.Format), s.AggregateValue, f.Aggregate.String(), f.ID.String(), f.Key.String(), f.Type.String(), f.Payload.String()}
+	return []string{
+		string(s.Format), s.AggregateValue, f.Aggregate.String(), f.ID.String(), f.Key.String(), f.Type.String(), f.Payload.String(),
+	}
 }
 
 // lastAdded returns when a source was added, or last added again.
