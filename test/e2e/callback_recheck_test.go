@@ -32,8 +32,9 @@ func TestCallback_IDReportsFailedRefundDespiteOutageAndCrash(t *testing.T) {
 	v.kill()
 	v.api.Heal(id)
 	v.restart()
+	v.text("WITH u AS (UPDATE ebb.rechecks SET due_at = now() WHERE claim IS NOT NULL) SELECT ''") // the crash may have left a long lease
 	v.awaitAttention(id, "recorded as succeeded, now reported as failed")
 
-	v.confirm("saga", "accept-conflict", v.sagaID(id), "payments")
+	v.confirm("saga", "accept-conflict", v.sagaID(id), "payments", "undo")
 	v.awaitStep(id, "payments undo", "RESOLVING")
 }

@@ -183,13 +183,15 @@ func (p *fileParser) checkResults(c *Call, pos yamlfile.Pos, prefix string) {
 	if pending >= 0 {
 		p.checkLookupOfPending(c.Lookup)
 	}
+	hasVendorID := c.Callback != nil && c.Callback.ID != nil
 	switch {
-	case c.Callback != nil && c.Callback.ID != nil && !c.Callback.HasResult() && c.Poll == nil:
+	case hasVendorID && !c.Callback.HasResult() && c.Poll == nil:
 		p.addOnce(c.Callback.pos, prefix+"callback has no result, so it requires a poll",
 			"add "+prefix+"poll, which Ebb sends when a webhook arrives, or add "+prefix+"callback.result")
 	case pending >= 0 && c.Poll == nil && c.Lookup == nil && c.Callback == nil:
 		p.addOnce(c.Result[pending].Pos, c.Result[pending].Name+" is pending, but nothing reports the result later",
 			"add "+prefix+"poll, or "+prefix+"callback if the API reports it by webhook")
+	case hasVendorID: // a webhook causes a poll even if the call was never pending
 	case c.Poll != nil && pending < 0 && (c.Lookup == nil || !c.Lookup.Result.Declares(saga.OutcomePending)):
 		p.addOnce(c.Poll.pos, c.Poll.Name+" is never used: no rule is pending", "add a pending rule to "+prefix+"result")
 	}
