@@ -32,13 +32,17 @@ func (s *Simulator) copyExample(name string) (string, error) {
 	if err := os.RemoveAll(project); err != nil {
 		return "", err
 	}
+	difference, isVariant := variants[name]
+	if isVariant {
+		name = story.Checkout
+	}
 	for _, dir := range []string{apply.SourceDir, apply.DestinationDir} {
 		shipped := os.DirFS(filepath.Join(examplesDir, name, dir))
 		if err := os.CopyFS(filepath.Join(project, dir), shipped); err != nil {
 			return "", fmt.Errorf("copy example %s: %w", name, err)
 		}
 	}
-	return project, nil
+	return project, difference.applyTo(project)
 }
 
 // install sets up the first example. It registers the source itself, because `ebb apply` needs Kafka to add one.

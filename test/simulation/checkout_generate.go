@@ -52,6 +52,8 @@ type checkoutGenerator struct {
 	faultiness, meddling int
 	// currencies holds the values of story.Move.Currency to draw from, if the story has any.
 	currencies []string
+	// isVariant is set for the stories of ExploreVariant.
+	isVariant bool
 }
 
 // playRound plays a few new orders at the same time. The first round has no deployment, because a known fault of a
@@ -65,7 +67,7 @@ func (g *checkoutGenerator) playRound(ctx context.Context, round int) error {
 	}
 	g.Shuffle(len(turns), func(i, j int) { turns[i], turns[j] = turns[j], turns[i] })
 	deployments := map[int]story.Move{} // by turn
-	if round > 0 && g.percent(80) {
+	if round > 0 && !g.isVariant && g.percent(80) {
 		turn := ordersPerRound + g.IntN(len(turns)/2)
 		deployment := story.Move{Kind: story.Deploy, What: g.drawExample()}
 		deployments[turn] = deployment
@@ -169,6 +171,11 @@ func (g *checkoutGenerator) playTurn(ctx context.Context, number int) error {
 	if err := g.c.play(ctx, g.progress(o)...); err != nil {
 		return err
 	}
+	if g.isVariant && g.percent(50) {
+		if err := g.c.play(ctx, g.webhookMoves(o)...); err != nil {
+			return err
+		}
+	}
 	isStuck := o.Status == "needs-action" || o.Status == "partly-completed" || o.Status == "partly-undone"
 	meddling := g.meddling
 	if len(o.Events) == 1 { // let most orders get further
@@ -220,7 +227,11 @@ func (g *checkoutGenerator) shopMoves(number int) []story.Move {
 
 func (g *checkoutGenerator) drawShopMove(s *sale) story.Move {
 	m := story.Move{Kind: story.Place, Call: story.Call{Order: s.Number, Event: s.NextEvent()}}
-	if len(s.Events) > 0 {
+	switch {
+	case len(s.Events) == 0:
+	case g.isVariant:
+		m.Kind = g.drawVariantMove()
+	default:
 		m.Kind = pick(g.dice, story.Place, story.Place, story.Place, story.Change, story.Change, story.Change, story.Change, story.Correct,
 			story.Correct, story.Correct, story.Ship, story.Ship, story.Ship, story.Ship, story.Return, story.Return, story.Cancel,
 			story.Repeat, story.Repeat, story.Repeat)
@@ -294,6 +305,9 @@ func (g *checkoutGenerator) act(ctx context.Context, o *order) error {
 
 // drawAction returns any action on any event or step, but most often one on a step that is parked or skipped.
 func (g *checkoutGenerator) drawAction(o *order) story.Move {
+	if reversed := g.c.sales[o.Number].reversed; len(reversed) > 0 && g.percent(40) {
+		return story.Move{Kind: story.Act, What: string(pick(g.dice, explain.AcceptConflict, explain.DismissConflict)), Call: reversed[0]}
+	}
 	stuck := stuckSteps(o)
 	isParkedUndo := func(step oracle.Step) bool { return step.Undo && step.State == saga.Parked.String() }
 	if i := slices.IndexFunc(stuck, isParkedUndo); i >= 0 && g.percent(50) {

@@ -54,14 +54,16 @@ func (c *checkout) truthfulDecision(m story.Move) (bulk.Decision, *money.Account
 	case explain.Rejected:
 		isTrue = result == money.Refused || hadNoEffect && sent.answer == story.Reject
 	case explain.DismissConflict:
-		isTrue = !slices.Contains(s.doubled, m.Call)
+		isTrue = !slices.Contains(s.doubled, m.Call) && !s.mustAccept(m.Call)
+	case explain.AcceptConflict:
+		isTrue = s.mustAccept(m.Call) || c.order(m.Order).Step(m.Call).State != saga.Succeeded.String()
 	case explain.Manual:
 		account, reply = s.CallByHand(m.Event, m.At, m.Undo, sent.Request)
 		isTrue = (hadNoEffect || c.isInDoubt(m.Call)) && account != nil // an operator need not check a doubt first
 		d.Reference = "by hand"
 		d.Response = string(reply.Body)
 	}
-	if !isTrue {
+	if !isTrue || !s.LedgerAllows(m.What, m.Event, m.At, m.Undo, c.mayRefundCharge(m.Order)) {
 		return bulk.Decision{}, nil, errImpossible
 	}
 	if m.WithoutResponse {
@@ -69,6 +71,16 @@ func (c *checkout) truthfulDecision(m story.Move) (bulk.Decision, *money.Account
 		d.WithoutResponse = true
 	}
 	return d, account, nil
+}
+
+// mayRefundCharge reports whether an order's page shows a capture that is being undone, and whose undo has not ended.
+func (c *checkout) mayRefundCharge(number int) bool {
+	o := c.order(number)
+	return slices.ContainsFunc(o.Events, func(e *oracle.Event) bool {
+		capture := story.Call{Order: number, Event: e.Number, At: "capture"}
+		isBeingUndone := e.Shown.State == saga.Failing.String() || e.Shown.State == saga.Compensating.String()
+		return isBeingUndone && c.sent[capture].Key != "" && o.Step(capture.Opposite()).State != saga.Succeeded.String()
+	})
 }
 
 // isInDoubt reports whether a call has parked because its provider would not recognize a resend.
@@ -109,6 +121,10 @@ func (c *checkout) act(ctx context.Context, m story.Move) error {
 	if d.Action == explain.Manual && (ownResult == money.Succeeded || ownResult == money.Pending) {
 		s.doubled = append(s.doubled, m.Call)
 	}
+	if d.Action == explain.AcceptConflict || d.Action == explain.DismissConflict {
+		s.reversed = slices.DeleteFunc(s.reversed, func(call story.Call) bool { return call == m.Call })
+	}
+	s.hasManualCall = s.hasManualCall || d.Action == explain.Manual
 	s.Account = account
 	s.RecordAction(m.What, m.Event, m.At)
 	s.causes = append(s.causes, causeOf(m, c.order(m.Order).Event(m.Event)))

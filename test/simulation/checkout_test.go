@@ -22,7 +22,7 @@ import (
 	"github.com/ebbline/ebb/test/testkit"
 )
 
-var moneySeeds = flag.Int("money-seeds", 24, "the number of seeds of TestMoney, each of which has 12 orders")
+var moneySeeds = flag.Int("money-seeds", 24, "the number of seeds of TestMoney, each of which has 24 orders or more")
 
 // providerSeeds says that every fourth seed also has a story that changes conditions.
 const providerSeeds = 4
@@ -110,6 +110,7 @@ func TestMoney(t *testing.T) {
 	t.Logf("starting at seed %d", seed)
 	for s.elapsed < *duration || *duration == 0 && s.seeds < *moneySeeds {
 		s.explore(t, seed, s.ExploreCheckout)
+		s.explore(t, seed, s.ExploreVariant)
 		if seed%providerSeeds == 0 {
 			s.explore(t, seed, s.ExploreProviders)
 		}
@@ -123,6 +124,8 @@ func TestMoney(t *testing.T) {
 			"connect with " + story.NewCredential, "connect with " + story.NewAddress,
 			"replay resend", "action compensate", "action retry",
 			"providers " + story.ByCurrency, "providers " + story.SecondOff, "choose old", "choose new",
+			"example " + story.Prepaid, "example " + story.StoreCredit, "example " + story.Fees,
+			"callback authorize", "reverse authorize", "reverse refund", "action accept-conflict",
 		})
 		assert.True(t, s.reached["action without response"])
 	}

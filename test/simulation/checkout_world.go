@@ -48,6 +48,12 @@ type sale struct {
 	causes []string
 	// doubled lists the calls that an operator has made by hand, although Ebb's own request has had an effect.
 	doubled []story.Call
+	// hasManualCall is set once an operator has made any call by hand.
+	hasManualCall bool
+	// reversed lists the calls that have failed after their success, until an operator has accepted that.
+	reversed []story.Call
+	// webhooks lists the IDs of the webhooks that Ebb has yet to acknowledge.
+	webhooks []string
 	// noted is the account as the story's notes last had it.
 	noted string
 }
@@ -111,10 +117,12 @@ func (c *checkout) makeMove(ctx context.Context, m story.Move) error {
 		return c.calm(ctx)
 	case story.Arrive, story.CatchUp, story.Wait, story.Pause, story.Resume:
 		err = c.giveWork(ctx, m)
-	case story.Place, story.Cancel, story.Change, story.Correct, story.Ship, story.Return, story.Repeat:
+	case story.Place, story.Cancel, story.Change, story.Correct, story.Ship, story.Return, story.Fee, story.Repeat:
 		err = c.writeEvents(m)
 	case story.Authenticate, story.Renew, story.Scan:
 		err = c.changeAccount(ctx, m)
+	case story.Callback, story.Reverse:
+		err = c.notify(m)
 	case story.LoseData:
 		err = c.loseData(m)
 	case story.Act:
@@ -174,7 +182,7 @@ func (c *checkout) writeEvents(m story.Move) error {
 			return err
 		}
 		written := &oracle.Event{Number: e.Number, Type: e.Type, Version: c.versionFor(o, m)}
-		s.Events = append(s.Events, e)
+		s.Write(e, c.example)
 		o.Events = append(o.Events, written)
 		c.tick()
 		c.publish(o, written, payload)
@@ -243,7 +251,11 @@ func (c *checkout) respond(kind string, sent httpcall.Attempt) config.SampleResp
 // workAndCheck lets Ebb do the work that is due. It then tells the shop about each order that may have changed, and
 // judges those that are at rest.
 func (c *checkout) workAndCheck(ctx context.Context) error {
-	if err := c.work(ctx); err != nil {
+	if err := c.workAndForward(ctx); err != nil {
+		return err
+	}
+	rechecked, err := c.ordersWith(ctx, recheckedSQL)
+	if err != nil {
 		return err
 	}
 	isTopicRead := c.isTopicRead()
@@ -256,12 +268,16 @@ func (c *checkout) workAndCheck(ctx context.Context) error {
 		}
 		// `ebb status` asks for action on a dead letter, although the order's own status cannot.
 		hasDeadLetter := slices.ContainsFunc(o.Events, func(e *oracle.Event) bool { return e.DeadLetter })
-		if !isTopicRead || o.hasScheduledWork() || o.InFlight > 0 || hasDeadLetter {
+		hasOpenWebhook := len(c.sales[o.Number].webhooks) > 0 || slices.Contains(rechecked, o.Number)
+		if !isTopicRead || o.hasScheduledWork() || o.InFlight > 0 || hasDeadLetter || hasOpenWebhook {
 			continue
 		}
 		if fault, detail := c.sales[o.Number].Check(o.Status); fault != "" {
 			c.report(o.Violation("M/"+string(fault), "%s", detail))
 		}
+	}
+	if err := c.checkConflicts(ctx); err != nil {
+		return err
 	}
 	c.addCauses()
 	return nil
@@ -322,6 +338,9 @@ func (c *checkout) calm(ctx context.Context) error {
 		return err
 	}
 	if err := c.waitUntilIdle(ctx, c.workAndCheck); err != nil {
+		return err
+	}
+	if err := c.finishRechecks(ctx); err != nil {
 		return err
 	}
 	for _, o := range c.orders {

@@ -14,6 +14,7 @@ const (
 	Uncharged     Fault = "uncharged"      // goods have left, and were not paid for
 	OverRefunded  Fault = "over-refunded"  // the customer got money back for goods that were not returned
 	Unrefunded    Fault = "unrefunded"     // the customer has paid for goods that were returned or canceled
+	FeeMissing    Fault = "fee-missing"    // a fee was not charged
 	HoldLeft      Fault = "hold-left"      // more is authorized than can still be owed, or an abandoned payment can be completed
 	NotAuthorized Fault = "not-authorized" // goods are to ship, and no authorization covers them
 	LabelMissing  Fault = "label-missing"  // the order has no label for its address
@@ -25,6 +26,7 @@ const (
 // holdings sums up an account.
 type holdings struct {
 	held, captured, refunded int64
+	credited, fees           int64
 	// challenges counts the payments that the customer can still complete.
 	challenges int
 	// hasExpired reports whether the provider has ended an authorization by itself.
@@ -34,8 +36,11 @@ type holdings struct {
 	reservations int
 }
 
+// paid returns what the goods have cost the customer so far.
+func (h holdings) paid() int64 { return h.captured - h.refunded - h.credited }
+
 func (a *Account) holdings() holdings {
-	var h holdings
+	h := holdings{credited: a.credited, fees: a.fees}
 	for _, p := range a.payments {
 		h.held += p.held
 		h.captured += p.captured
@@ -62,7 +67,14 @@ func (a *Account) holdings() holdings {
 func (a *Account) String() string {
 	h := a.holdings()
 	const format = "held %d, captured %d, refunded %d, labels %v, reservations %d"
-	return fmt.Sprintf(format, h.held, h.captured, h.refunded, h.labels, h.reservations)
+	line := fmt.Sprintf(format, h.held, h.captured, h.refunded, h.labels, h.reservations)
+	if h.credited > 0 {
+		line += fmt.Sprint(", credited ", h.credited)
+	}
+	if h.fees > 0 {
+		line += fmt.Sprint(", fees ", h.fees)
+	}
+	return line
 }
 
 // intent is what the shop means an order to cost. For example, an order of 5450 has shipped a parcel of 1250, which has
@@ -75,12 +87,14 @@ type intent struct {
 	shipped, owed int64
 	// worth is what the customer will have paid in the end. It must be held, unless the whole total is charged early.
 	worth int64
+	// fees is the sum of the fees, which are paid apart from the goods.
+	fees int64
 }
 
 func (o *Order) intent() intent {
-	i := intent{terms: o.terms(), shipped: o.shipped()}
+	i := intent{terms: o.terms(), shipped: o.shipped(), fees: o.sum(feeIncurred)}
 	i.isOpen = !o.placement().outcome.isUndoing() && (i.shipped > 0 || !o.isCanceled())
-	if !i.isOpen && o.writtenOff {
+	if !i.isOpen && (o.writtenOff || takesGoodsBack(o.example)) {
 		i.shipped = 0
 		return i
 	}
@@ -93,8 +107,8 @@ func (o *Order) intent() intent {
 }
 
 func (i intent) faults(h holdings) []Fault {
-	paid := h.captured - h.refunded
-	refundsDue := max(i.shipped-i.owed-h.refunded, 0)
+	paid := h.paid()
+	refundsDue := max(i.shipped-i.owed-h.refunded-h.credited, 0)
 	needed := 0
 	if i.isOpen {
 		needed = 1
@@ -106,9 +120,11 @@ func (i intent) faults(h holdings) []Fault {
 		}
 	}
 	add(Overcharged, i.isOpen && (paid > i.total || paid > i.shipped && h.held > 0 && h.captured < i.total))
+	add(Overcharged, h.fees > i.fees)
 	add(Uncharged, paid < i.owed && h.captured < i.shipped)
 	add(OverRefunded, paid < i.owed && h.captured >= i.shipped)
 	add(Unrefunded, paid > i.worth || paid > i.owed && refundsDue > 0)
+	add(FeeMissing, h.fees < i.fees)
 	add(HoldLeft, h.held > 0 && paid-refundsDue+h.held > i.worth || h.challenges > 0)
 	add(NotAuthorized, max(paid, i.owed)+h.held < i.worth && !h.hasExpired)
 	add(LabelMissing, i.isOpen && !slices.Contains(h.labels, i.country))
@@ -126,6 +142,8 @@ var withoutCall = map[string][]Fault{
 	"label":           {LabelMissing},
 	"capture":         {Uncharged, OverRefunded, HoldLeft},
 	"refund":          {Unrefunded},
+	"credit":          {Unrefunded},
+	"fee":             {FeeMissing},
 	"void-payment":    {HoldLeft},
 	"void-label":      {LabelLeft},
 	"release-payment": {HoldLeft},
@@ -136,6 +154,7 @@ var withoutCall = map[string][]Fault{
 var withoutEvent = map[string][]Fault{
 	shipped:           {Uncharged, OverRefunded, HoldLeft},
 	returned:          {Unrefunded},
+	feeIncurred:       {FeeMissing},
 	labelRequested:    {LabelMissing},
 	remainderCanceled: {HoldLeft},
 }

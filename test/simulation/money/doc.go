@@ -14,7 +14,7 @@
 //
 // The operator never lies. Only two decisions change what the shop means: undoing the whole order,
 // and declaring a call as no longer needed. Undoing one event does not, because the goods stay
-// shipped.
+// shipped. See variants.go for the shops that are no examples.
 //
 // The providers are not those of the example, which are in another module and cannot capture in
 // parts.

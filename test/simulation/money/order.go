@@ -12,6 +12,7 @@ const (
 	edited            = "order.edited"
 	shipped           = "order.shipped"
 	returned          = "item.returned"
+	feeIncurred       = "fee.incurred"
 	labelRequested    = "label.requested"
 	remainderCanceled = "remainder.canceled"
 )
@@ -22,6 +23,10 @@ type Order struct {
 	Account *Account
 	Events  []*Event
 
+	// example is the one whose shop has written the latest event.
+	example string
+	// isRefundedByShop is set once the prepaid shop has refunded its part.
+	isRefundedByShop bool
 	// confirmed is the latest attempt that the warehouse was told to ship, or 0.
 	confirmed int
 	// notNeeded lists the destinations whose call an operator has declared as no longer needed.
@@ -91,6 +96,7 @@ func (o *Order) ApplyOutcomes(outcomes map[int]Outcome) {
 	for _, e := range o.Events {
 		e.outcome = outcomes[e.Number]
 	}
+	o.refundPrepayment()
 	if o.isConfirmed() {
 		o.confirmed = o.placement().attempt
 	}

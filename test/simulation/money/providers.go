@@ -25,7 +25,11 @@ type Account struct {
 	payments     []payment
 	labels       []label
 	reservations []reservation
-	refunds      int
+	refunds      []refund
+	// credited is the sum of the store credit that was granted, and fees that of the fees that were charged.
+	credited, fees int64
+	// hasReversal is set once a success has failed after all.
+	hasReversal bool
 	// replies holds the first reply for each idempotency key.
 	replies map[string]Reply
 }
@@ -37,6 +41,13 @@ type payment struct {
 	// held is the part of the authorization that can still be captured.
 	amount, held, captured, refunded int64
 	wasAuthorized                    bool
+}
+
+type refund struct {
+	ID      string `json:"id"`
+	Status  string `json:"status"`
+	payment string
+	amount  int64
 }
 
 type label struct {
@@ -99,6 +110,7 @@ var notFound = failure(http.StatusNotFound, "not_found")
 func (a *Account) Clone() *Account {
 	clone := *a
 	clone.payments = slices.Clone(a.payments)
+	clone.refunds = slices.Clone(a.refunds)
 	clone.labels = slices.Clone(a.labels)
 	clone.reservations = slices.Clone(a.reservations)
 	clone.replies = maps.Clone(a.replies)
@@ -137,6 +149,16 @@ func (a *Account) route(r Request) Reply {
 		return a.createPayment(*body.Amount, body.Card)
 	case collection == "payments":
 		return a.updatePayment(id, verb, body)
+	case collection == "refunds" && a.refundWith(id) != nil:
+		return success(a.refundWith(id))
+	case collection == "credits" && body.Amount != nil:
+		a.credited += *body.Amount
+		return success(map[string]string{"status": "granted"})
+	case collection == "fees" && body.Amount != nil:
+		a.fees += *body.Amount
+		return success(map[string]string{"status": "charged"})
+	case collection == "emails":
+		return success(map[string]string{"status": "sent"})
 	case collection == "labels" && id == "":
 		return a.buyLabel(body.Country)
 	case collection == "labels" && verb == "void":
@@ -270,9 +292,9 @@ func (a *Account) refund(p *payment, requested *int64) Reply {
 		return refusal("amount_too_large")
 	}
 	p.refunded += amount
-	id := a.newID("refund", a.refunds)
-	a.refunds++
-	return success(map[string]string{"id": id, "status": "refunded"})
+	r := refund{ID: a.newID("refund", len(a.refunds)), Status: "refunded", payment: p.ID, amount: amount}
+	a.refunds = append(a.refunds, r)
+	return success(r)
 }
 
 func (a *Account) buyLabel(country string) Reply {

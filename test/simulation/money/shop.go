@@ -15,7 +15,7 @@ const (
 )
 
 // EventsFor returns the events that the shop of an example writes for a move, or nil if it does not allow the move. It
-// changes nothing: the caller appends them to o.Events.
+// changes nothing: the caller passes them to Write.
 //
 // A payload has the fields that any of the examples reads. A careful shop writes those of both its old and its new files
 // around a deployment.
@@ -54,6 +54,8 @@ func (o *Order) decide(m story.Move, example string) []*Event {
 		return o.ship(m.What, example)
 	case story.Return:
 		return o.acceptReturn(fmt.Sprint("r-", len(o.events(returned))+1), itemPrice)
+	case story.Fee:
+		return o.incurFee(example)
 	case story.Repeat:
 		if e := o.Event(m.Ref); e != nil {
 			return []*Event{{Type: e.Type, Payload: e.Payload, amount: e.amount}}
@@ -74,7 +76,7 @@ func (o *Order) place(what, currency, example string) []*Event {
 	var events []*Event
 	if len(o.Events) > 0 {
 		previous := o.placement()
-		if previous.outcome.isCompleted() || o.shipped() > 0 || len(o.currentEvents(canceled)) > 0 {
+		if example == story.Prepaid || previous.outcome.isCompleted() || o.shipped() > 0 || len(o.currentEvents(canceled)) > 0 {
 			return nil
 		}
 		if !previous.outcome.isUndoing() {
@@ -174,8 +176,8 @@ func (o *Order) ship(what, example string) []*Event {
 	mayShip := o.isConfirmed()
 	if what == story.Late {
 		// The checkout's README expects a canceled order to ship. The example for parcels forbids that, and that for two phases
-		// ignores shipments. An edited order is left out, because its next attempt would have another total.
-		isExpected := example != story.PartialShipments && example != story.TryConfirmCancel
+		// ignores shipments. An edited order is left out, because its next attempt would have another total. So is a shop without a pivot.
+		isExpected := example != story.PartialShipments && example != story.TryConfirmCancel && !takesGoodsBack(example)
 		mayShip = isExpected && o.confirmed > 0 && o.shipped() == 0 && len(o.events(edited)) == 0
 	}
 	if !mayShip || amount == 0 || len(o.events(remainderCanceled)) > 0 {
@@ -189,11 +191,15 @@ func (o *Order) ship(what, example string) []*Event {
 
 // acceptReturn refunds goods that the customer has, unless the shop has learned that their shipment or the order was undone.
 func (o *Order) acceptReturn(id string, amount int64) []*Event {
-	isUndoing := func(e *Event) bool { return e.outcome.isUndoing() }
-	if amount <= 0 || amount > o.shipped()-o.sum(returned) || isUndoing(o.placement()) || slices.ContainsFunc(o.events(shipped), isUndoing) {
+	isUndoing := o.placement().isUndoing() || slices.ContainsFunc(o.events(shipped), (*Event).isUndoing)
+	isTakenBack := takesGoodsBack(o.example) && o.isCanceled()
+	if amount <= 0 || amount > o.shipped()-o.sum(returned) || isUndoing || isTakenBack {
 		return nil
 	}
 	e := o.newEvent(returned, o.placement().attempt, map[string]any{"returnId": id, "amount": amount})
+	if o.example == story.Prepaid {
+		e.Payload["paymentId"] = o.prepayment()
+	}
 	e.amount = amount
 	return []*Event{e}
 }

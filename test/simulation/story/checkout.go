@@ -19,6 +19,17 @@ var Examples = []string{
 	Checkout, AnotherCard, ChangeOrder, CorrectAddress, GracePeriod, PartialShipments, RefundRemainder, TryConfirmCancel,
 }
 
+// The variants of the checkout that only the simulation has.
+const (
+	Prepaid       = "prepaid"        // the shop's own page takes the payment
+	StoreCredit   = "store-credit"   // a return is paid as store credit
+	Fees          = "fees"           // a later event charges a fee to the order's card
+	PolledRefunds = "polled-refunds" // refunds have a poll and webhooks
+)
+
+// Variants lists the further values of Story.Example.
+var Variants = []string{Prepaid, StoreCredit, Fees, PolledRefunds}
+
 // The moves for which the shop of an example writes events. It numbers them from Move.Event, if that number is free.
 const (
 	Place   Kind = "place"   // the customer orders, or tries another card; What is a card or Unserved
@@ -27,10 +38,11 @@ const (
 	Correct Kind = "correct" // the customer corrects an address that the carrier has refused
 	Ship    Kind = "ship"    // the rest of the order leaves the warehouse; What may be Parcel or Late
 	Return  Kind = "return"  // the customer returns an item
+	Fee     Kind = "fee"     // the customer incurs a fee
 	Repeat  Kind = "repeat"  // the shop writes the event with the number Ref again
 )
 
-// The moves that happen at an example's providers.
+// The moves that happen at an example's providers. Callback and Reverse do too, for a call whose file has a callback.
 const (
 	Authenticate Kind = "authenticate" // the customer finishes 3-D Secure; What may be Reject or Unreported
 	Renew        Kind = "renew"        // the provider's support makes an expiring or closing card work
