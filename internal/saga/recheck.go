@@ -13,8 +13,9 @@ func (s *Saga) NeedsRecheck(t *Step) bool {
 	return !t.Pending() && !t.IsNotice() && !isAbandonedForGood && !s.undoHasBegun(t)
 }
 
-// undoHasBegun reports whether t is a call whose undo has been claimed, or ended by an operator.
+// undoHasBegun reports whether t is a call whose undo has been claimed, or ended by an operator. A call
+// without an undo gets a skipped undo step, which does not count.
 func (s *Saga) undoHasBegun(t *Step) bool {
 	u := s.undoOf(t)
-	return t.Dir == Do && u != nil && (u.Epoch > 0 || u.State.Terminal())
+	return t.Dir == Do && t.UndoMode != UndoNone && u != nil && (u.Epoch > 0 || u.State.Terminal())
 }

@@ -213,7 +213,8 @@ func (u *unitOfWork) needsRecheck(ctx context.Context, found stepWithID, vendorI
 		return s.NeedsRecheck(t), nil
 	}
 	// A redo has undone the earlier call, unless that has failed.
-	mayBeUndone := t.Dir == saga.Do && s.Step(t.Dest, saga.Undo) != nil && request.latest != saga.OutcomeRejected
+	hasUndo := t.Dir == saga.Do && !t.Rules.UndoNone && s.Step(t.Dest, saga.Undo) != nil
+	mayBeUndone := hasUndo && request.latest != saga.OutcomeRejected
 	return !mayBeUndone && !t.IsNotice(), nil
 }
 

@@ -95,8 +95,8 @@ func (o *Order) RecordAction(action string, event int, destination string) {
 	if action == "not-needed" {
 		o.notNeeded = append(o.notNeeded, destination)
 	}
-	// An operator who undoes a return or a fee waives its call. Once the order is undone too, no status says so.
-	if action == "compensate" && slices.Contains(story.Variants, o.example) {
+	// An operator who undoes or skips a return or a fee waives its call. Once the order is undone too, no status says so.
+	if (action == "compensate" || action == "skip") && slices.Contains(story.Variants, o.example) {
 		o.notNeeded = append(o.notNeeded, owedCalls[o.Event(event).Type]...)
 	}
 	h := o.Account.holdings()
