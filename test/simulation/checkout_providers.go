@@ -10,6 +10,7 @@ import (
 	"strings"
 
 	"github.com/ebbline/ebb/internal/ops/apply"
+	"github.com/ebbline/ebb/internal/ops/bulk"
 	"github.com/ebbline/ebb/internal/ops/conditions"
 	"github.com/ebbline/ebb/internal/saga"
 	"github.com/ebbline/ebb/internal/store/sagastore"
@@ -155,7 +156,7 @@ func addSecondProvider(dir, what string) error {
 }
 
 // choose runs `ebb destination conditions` for a Choose move. suitsNew says whether the operator may choose the new ones.
-func (w *world) choose(ctx context.Context, destination string, m story.Move, suitsNew func(conditions.Deployment) bool) error {
+func (w *world) choose(ctx context.Context, destination string, m story.Move, suitsNew func() bool) error {
 	d, err := conditions.Describe(ctx, w.Store, destination, m.Ref)
 	if errors.Is(err, conditions.ErrUnchanged) || errors.Is(err, sagastore.ErrUnknownVersion) {
 		return errImpossible
@@ -164,8 +165,15 @@ func (w *world) choose(ctx context.Context, destination string, m story.Move, su
 		return err
 	}
 	choice := saga.ConditionChoice(m.What)
-	if d.Choice != nil || choice == saga.NewConditions && !suitsNew(d) {
+	if d.Choice != nil || choice == saga.NewConditions && !suitsNew() {
 		return errImpossible
+	}
+	err = bulk.CheckConditions(ctx, w.StatusConfig, d, choice, "")
+	if errors.Is(err, bulk.ErrBlocked) {
+		return errImpossible
+	}
+	if err != nil {
+		return err
 	}
 	w.tick()
 	w.touchOpenOrders()
@@ -174,10 +182,9 @@ func (w *world) choose(ctx context.Context, destination string, m story.Move, su
 }
 
 // suitsNewConditions reports whether a careful operator would choose the new conditions. They move an order in dollars from
-// one provider to the other, so it must have a step at both, and both must be equally far.
-func (c *checkout) suitsNewConditions(d conditions.Deployment) bool {
-	isRemoval := func(change conditions.Change) bool { return len(change.New) == 0 }
-	if !c.isTopicRead() || slices.ContainsFunc(d.Changes, isRemoval) {
+// one provider to the other, so its steps at both must be equally far. An order that has only one of them is Ebb's to refuse.
+func (c *checkout) suitsNewConditions() bool {
+	if !c.isTopicRead() {
 		return false
 	}
 	isProvider := func(step oracle.Step) bool { return step.At == story.FirstProvider || step.At == story.SecondProvider }
@@ -186,11 +193,15 @@ func (c *checkout) suitsNewConditions(d conditions.Deployment) bool {
 			if c.sales[o.Number].Event(e.Number).Payload["currency"] != story.Dollars {
 				continue
 			}
+			planned := 0
 			open := 0
 			sent := 0
 			for _, step := range e.Steps {
-				isOpen := !slices.Contains([]string{"SUCCEEDED", "SKIPPED", "REJECTED", "ABANDONED"}, step.State)
-				if !isProvider(step) || step.Undo || !isOpen {
+				if !isProvider(step) || step.Undo {
+					continue
+				}
+				planned++
+				if slices.Contains([]string{"SUCCEEDED", "SKIPPED", "REJECTED", "ABANDONED"}, step.State) {
 					continue
 				}
 				open++
@@ -198,7 +209,7 @@ func (c *checkout) suitsNewConditions(d conditions.Deployment) bool {
 					sent++
 				}
 			}
-			if open == 1 || sent > 0 {
+			if planned == 2 && open == 1 || sent > 0 {
 				return false
 			}
 		}

@@ -12,7 +12,6 @@ import (
 
 	"github.com/ebbline/ebb/internal/destinations/endpoint"
 	"github.com/ebbline/ebb/internal/ops/bulk"
-	"github.com/ebbline/ebb/internal/ops/conditions"
 	"github.com/ebbline/ebb/internal/ops/inspect"
 	"github.com/ebbline/ebb/internal/process"
 	"github.com/ebbline/ebb/internal/process/names"
@@ -216,7 +215,7 @@ func (w *world) giveWork(ctx context.Context, m story.Move) error {
 	case story.Edit:
 		return w.edit(ctx, m)
 	case story.Choose:
-		return w.choose(ctx, m.At, m, func(conditions.Deployment) bool { return true })
+		return w.choose(ctx, m.At, m, func() bool { return true })
 	case story.Pause, story.Resume:
 		return w.setPaused(ctx, m.At, m.Kind == story.Pause)
 	case story.Connect:
