@@ -57,8 +57,8 @@ func requireOffsets(r *http.Request) error {
 		text := query.Get(name)
 		if inspect.TermNamed(name).IsTime() && timetext.LacksOffset(text) {
 			inUTC, _ := timetext.ParseTime(text, time.Now()) // LacksOffset has parsed it
-			const format = "%s: %q has no offset from UTC; write %s if you mean UTC, or replace Z with an offset such as -05:00 or %%2B01:00"
-			return invalidField(name, "add Z or an offset such as -05:00", fmt.Errorf(format, name, text, wording.ISO(inUTC)))
+			const noOffset = "%s: %q has no offset from UTC; write %s if you mean UTC, or replace Z with an offset such as -05:00 or %%2B01:00"
+			return invalidField(name, "add Z or an offset such as -05:00", fmt.Errorf(noOffset, name, text, wording.ISO(inUTC)))
 		}
 	}
 	return nil

@@ -982,14 +982,14 @@ components:
               unsent: { type: integer, description: The calls from before the deployment that are still waiting }
               parked: { type: integer, description: Those of them that need action until the choice is made }
         plan: { type: string, description: The ID of a preview. Absent once an operator has chosen. }
-        orders:
+        aggregates:
           type: array
           description: In a preview, the aggregates with a call that the choice decides
           items:
             type: object
-            required: [aggregate, aggregateId, calls]
+            required: [source, aggregateId, calls]
             properties:
-              aggregate: { type: string }
+              source: { type: string }
               aggregateId: { type: string }
               lacking: { type: array, items: { type: string }, description: Today's destinations at which it has no step }
               dropped: { type: array, items: { type: string }, description: Its destinations that no longer receive its events }

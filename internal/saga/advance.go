@@ -161,10 +161,14 @@ func (s *Saga) attentionReason(env Env) string {
 }
 
 // start makes a do step READY now that it is its turn, or parks it if it depends on a call that was
-// given up. An unwanted call is only resolved.
+// given up or undone. An unwanted call is only resolved.
 func (a *Aggregate) start(env Env, s *Saga, t *Step) {
 	if a.isUnwanted(s, t) {
 		t.lookUpOrPark(env)
+		return
+	}
+	if a.followsUndoneCall(s, t) {
+		t.park(ReasonCreateCompensated, "the call may be owed, but a call that it runs after has been undone")
 		return
 	}
 	dependency := a.GivenUpDependency(s, t)

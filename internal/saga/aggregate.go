@@ -33,7 +33,7 @@ type Aggregate struct {
 	//   - sagas that outlive their create
 	//   - sagas with a given-up call, and then all sagas if a step may depend on an earlier event
 	//   - for EarlierSuccess, all creates and the saga that it returns
-	//   - for Cancel, MarkRepeat and operator actions, and if HasUndecidedCancel or MayAskAboutUndo is
+	//   - for Cancel, MarkRepeat and operator actions, and if HasUndecidedCancel or MayRepayTwice is
 	//     true for the above, all sagas
 	Sagas []*Saga
 	// SeqBase is greater than every Seq assigned so far. It is read from a database sequence under
@@ -65,7 +65,7 @@ type Policy struct {
 	// continued under a new name.
 	RemovedDestinations []string
 	// UnreadDependencies lists the destinations in the Rules.AfterUnread of any version. It says only
-	// which sagas must be loaded; see [Aggregate.MayAskAboutUndo].
+	// which sagas must be loaded; see [Aggregate.MayRepayTwice].
 	UnreadDependencies []string
 }
 

@@ -99,7 +99,7 @@ func (a *Aggregate) stopUnsafeAttempt(env Env, s *Saga, t *Step) (stopped bool) 
 
 	// The step was selected without the lock, so an older event or a cancel may have arrived since
 	// (G8).
-	isBlocked := t.State == Ready && (!a.mayStart(s, t) || a.GivenUpDependency(s, t) != nil)
+	isBlocked := t.State == Ready && (!a.mayStart(s, t) || a.GivenUpDependency(s, t) != nil || a.followsUndoneCall(s, t))
 	if isBlocked || sendsRequest && a.isUnwanted(s, t) {
 		t.moveTo(Waiting)
 		return true

@@ -88,7 +88,7 @@ func (a *Aggregate) Retry(env Env, id ID, dest string, dir Direction) error {
 	if t.NeedsNewKey() {
 		t.retireKey()
 	}
-	if t.Code == ReasonAfterPartialUndo || t.Code == ReasonMayBeRepaid { // otherwise it would park again
+	if t.Code == ReasonAfterPartialUndo || t.Code == ReasonMayBeRepaid || a.followsUndoneCall(s, t) { // otherwise it would park again
 		t.SentByOperator = true
 	}
 	isSentAnyway := t.Code == ReasonDependencyGivenUp

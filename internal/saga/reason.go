@@ -27,7 +27,8 @@ const (
 	// canceled no create.
 	ReasonCanceledFirst ReasonCode = "canceled_first"
 	// ReasonCreateCompensated marks a step whose create has been compensated. It is parked if its
-	// call may be owed, and abandoned if its event arrived afterward.
+	// call may be owed, and abandoned if its event arrived afterward. It also parks an owed call
+	// that runs after another undone event.
 	ReasonCreateCompensated ReasonCode = "create_compensated"
 	// ReasonRepeated marks a skipped step of a [Repeat].
 	ReasonRepeated ReasonCode = "repeated"

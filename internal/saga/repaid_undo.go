@@ -12,12 +12,35 @@ import (
 // refund names its charge. The destination then knows what is left to undo. One that only runs
 // after the earlier call goes elsewhere, so the undo parks with ReasonMayBeRepaid when its turn
 // comes. An operator sends it in full, settles the difference manually, or skips it.
+//
+// If the undo comes first, as when an operator undoes a shipment, the owed call parks instead.
 
-// MayAskAboutUndo reports whether an undo may come up whose call has been repaid. Any later saga may
-// have made that payment, so all must be loaded.
-func (a *Aggregate) MayAskAboutUndo() bool {
-	isUnread := func(t *Step) bool { return slices.ContainsFunc(a.Policy.UnreadDependencies, t.isNamed) }
-	return slices.ContainsFunc(a.Sagas, func(s *Saga) bool { return s.State != Completed && slices.ContainsFunc(s.Steps, isUnread) })
+// MayRepayTwice reports whether an undo or an owed call may come up that the other has already paid
+// for. That can be in any saga, so all must be loaded.
+func (a *Aggregate) MayRepayTwice() bool {
+	isEither := func(t *Step) bool {
+		return len(t.Rules.AfterUnread) > 0 || slices.ContainsFunc(a.Policy.UnreadDependencies, t.isNamed)
+	}
+	return slices.ContainsFunc(a.Sagas, func(s *Saga) bool { return s.State != Completed && slices.ContainsFunc(s.Steps, isEither) })
+}
+
+// followsUndoneCall reports whether t is an unsent owed call of a change, and runs after an earlier
+// call that has been undone and not replaced. A cancel's own call is meant to follow the undos.
+func (a *Aggregate) followsUndoneCall(s *Saga, t *Step) bool {
+	if !t.isOwed() || s.Kind != Change || t.SentByOperator || t.InDoubt() {
+		return false
+	}
+	for _, e := range a.lifecycleOf(s) {
+		for _, call := range e.Steps {
+			if !before(e, s) || e.isForward() || !e.Undone(call) || !s.runsAfterUnread(t, call) {
+				continue
+			}
+			if _, standing, _ := a.EarlierSuccess(s, call.Dest); standing == nil {
+				return true
+			}
+		}
+	}
+	return false
 }
 
 // startUndo makes an undo step READY now that it is its turn, or parks it if its call may have been

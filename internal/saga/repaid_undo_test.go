@@ -65,3 +65,30 @@ func TestRepaidUndo_DoesNotAskInALaterLifecycle(t *testing.T) {
 	o.Cancel(o.env, CancelLimit(5), "canceled again")
 	o.run(wording.Undone, "undo card")
 }
+
+func TestRepaidUndo_OwedCallAsksIfTheUndoComesFirst(t *testing.T) {
+	t.Parallel()
+	o := newShopOrder(t)
+	o.write(Create, 1, "pay")
+	shipped := o.write(Change, 2, "card")
+	o.succeedAll()
+	returned := o.write(Change, 3, "coupon")
+	returned.Step("coupon", Do).moveTo(Expected) // its consumer is behind
+	require.NoError(t, o.Compensate(o.env, shipped.ID, "never shipped"))
+	o.run(wording.InProgress, "undo card")
+
+	o.Ingest(o.env, Event{ID: returned.ID}, nil, "coupon", 0)
+	o.run(wording.NeedsAction)
+	require.Equal(t, []string{"card"}, o.UndosBeside(returned.Step("coupon", Do)))
+	require.NoError(t, o.RetryAndPark(o.env, returned.ID, "coupon", Do))
+	o.run(wording.ChangeUndone, "do coupon")
+}
+
+func TestRepaidUndo_CancelsOwnCallFollowsTheUndo(t *testing.T) {
+	t.Parallel()
+	o := newShopOrder(t)
+	o.write(Create, 1, "card")
+	o.succeedAll()
+	o.write(Canceling, 2, "coupon")
+	o.run(wording.Undone, "undo card", "do coupon")
+}

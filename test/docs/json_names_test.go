@@ -24,6 +24,8 @@ var jsonFiles = []string{
 	"internal/wording/suggest/choice.go", "internal/wording/suggest/fix.go",
 	"internal/store/sagastore/views_json.go", "internal/store/sagastore/views_details.go",
 	"internal/store/sagastore/operator_conditions.go",
+	"internal/store/sagastore/views_conditions.go",
+	"internal/saga/conditions_forecast.go",
 }
 
 // storedTypes are encoded only for the database, so their fields are named after its columns.

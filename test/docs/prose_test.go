@@ -47,9 +47,6 @@ var proseExemptions = map[string][]string{
 	"it only omits the context that callers have put before an error's own words": {
 		"internal/console/refusal.go:ownWords",
 	},
-	"the text is a code in a released migration, which earlier builds print": {
-		"internal/store/sagastore/release.go:CheckRelease",
-	},
 	"it looks for text that a user has supplied": {
 		"internal/console/timeline.go:addCanceled",         // the reason in a cancel event, after its label
 		"internal/destinations/dryrun/testfile.go:Compare", // the reason that a test file expects

@@ -36,12 +36,15 @@
 // its signature is new.
 //
 // [Simulator.ExploreProviders] divides the checkout's payments between two providers by currency while orders wait, and
-// rolls that back. Its operator chooses the new conditions only if every waiting order has an unsent call at both.
+// rolls that back. Its operator chooses the new conditions whenever Ebb accepts them, unless an order is further at one provider.
+//
+// [Simulator.ExploreVariant] plays a prepaid shop, store credit and a fee, whose calls no undo covers. Its provider also sends
+// webhooks about finished calls, some of which report a failure.
 //
 // Those searches do not cover yet:
 //
 //   - The examples that are not in story.Examples, free orders, and stock that sells out.
-//   - Commands that select several orders, answer sheets, other uses of --prune, and callbacks that contradict a result.
+//   - Commands that select several orders, answer sheets, other uses of --prune, and payloads that contradict a result.
 //   - A provider that loses data or forgets a key, so a resend never takes effect.
 //   - Late or lost outcomes. The shop reads them after each move, and only a parcel can leave too late.
 //

@@ -14,7 +14,7 @@ import (
 type ConditionsPlan struct {
 	ID string `json:"plan,omitempty"`
 	conditions.Deployment
-	Orders []conditions.Order `json:"orders"`
+	Orders []conditions.Order `json:"aggregates"`
 	// Refusal is set if the new conditions cannot be chosen.
 	Refusal *conditions.Refusal `json:"refusal,omitempty"`
 }

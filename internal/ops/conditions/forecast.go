@@ -17,7 +17,7 @@ const aggregatesPerSnapshot = 256
 
 // Order is an aggregate that has a call which the choice decides.
 type Order struct {
-	Aggregate   string `json:"aggregate"`
+	Aggregate   string `json:"source"`
 	AggregateID string `json:"aggregateId"`
 	// Calls lists the calls that the choice decides, and those that follow them.
 	Calls []Call `json:"calls"`

@@ -17,13 +17,11 @@ func undosBesideNotes(a *saga.Aggregate) []string {
 	var notes []string
 	for _, s := range a.Sagas {
 		for _, t := range s.Steps {
-			note := undosBesideNote(a, t)
-			if note != "" && !slices.Contains(notes, note) {
-				notes = append(notes, note)
-			}
+			notes = append(notes, undosBesideNote(a, t))
 		}
 	}
-	return notes
+	slices.Sort(notes)
+	return slices.DeleteFunc(slices.Compact(notes), func(note string) bool { return note == "" })
 }
 
 func undosBesideNote(a *saga.Aggregate, t *saga.Step) string {

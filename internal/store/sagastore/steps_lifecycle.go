@@ -82,7 +82,7 @@ func (u *unitOfWork) loadRestIfNeeded(ctx context.Context, k Key) error {
 		return nil
 	}
 	agg := u.aggs[k].agg
-	isNeeded := agg.HasUndecidedCancel() || agg.MayAskAboutUndo() || agg.LacksCall() && u.store.catalog.spansEvents(k.Type)
+	isNeeded := agg.HasUndecidedCancel() || agg.MayRepayTwice() || agg.LacksCall() && u.store.catalog.spansEvents(k.Type)
 	if !isNeeded {
 		return nil
 	}
