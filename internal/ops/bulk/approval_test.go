@@ -230,18 +230,53 @@ func TestCancel_LeavesOutAnOrderWithANewDeadLetter(t *testing.T) {
 	b.completed(1, succeed)
 	one := Selection{Action: Cancel, Filter: inspect.Filter{ID: "order/1"}}
 	plan := b.preview(one)
-	undecoded := sagastore.Record{
-		Position:   sagastore.Position{Topic: testkit.TopicOrder, Offset: 2},
-		DeadLetter: &sagastore.DeadLetter{Key: []byte("1"), Value: []byte("?"), Reason: "it cannot be decoded"},
-	}
-	reader := sagastore.Reader{Name: "ebb.billing", Destination: "billing"}
-	_, err := b.store.Inbox.Ingest(t.Context(), sagastore.Poll{Reader: reader, Records: []sagastore.Record{undecoded}})
-	require.NoError(t, err)
+	b.addUndecodedEvent()
 	require.ErrorIs(t, CancelAggregate(t.Context(), b.config(), plan.Aggregate(), plan.ID, by), ErrChanged)
 
 	plan = b.preview(one)
 	require.NotEmpty(t, plan.LaterEvents)
 	require.NoError(t, CancelAggregate(t.Context(), b.config(), plan.Aggregate(), plan.ID, by))
+}
+
+// addUndecodedEvent gives order 1 a dead letter.
+func (b *bundle) addUndecodedEvent() {
+	b.Helper()
+	undecoded := sagastore.Record{
+		Position:   sagastore.Position{Topic: testkit.TopicOrder, Offset: 2},
+		DeadLetter: &sagastore.DeadLetter{Key: []byte("1"), Value: []byte("?"), Reason: "it cannot be decoded"},
+	}
+	reader := sagastore.Reader{Name: "ebb.billing", Destination: "billing"}
+	_, err := b.store.Inbox.Ingest(b.Context(), sagastore.Poll{Reader: reader, Records: []sagastore.Record{undecoded}})
+	require.NoError(b, err)
+}
+
+// Release 0.3 runs beside this one. It stores only the fingerprint of the impact, and compares nothing else.
+func TestCancel_SharesItsItemsWithThePreviousRelease(t *testing.T) {
+	t.Parallel()
+	for name, edit := range map[string]string{
+		"planned by this release": "history = history",
+		"planned by release 0.3":  "history = DEFAULT, dead_letter = DEFAULT",
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			b := setup(t)
+			b.completed(1, succeed)
+			b.addUndecodedEvent()
+			id, err := b.start(Selection{Action: Cancel, Filter: inspect.Filter{ID: "order/1"}}, 0)
+			require.NoError(t, err)
+
+			var create [16]byte
+			var fingerprint string
+			update := "UPDATE ebb.operation_items SET " + edit + " WHERE operation = $1 RETURNING saga_id, fingerprint"
+			require.NoError(t, b.pool.QueryRow(t.Context(), update, id).Scan(&create, &fingerprint))
+			impacts, err := b.store.Operator.PreviewCancel(t.Context(), []saga.ID{create})
+			require.NoError(t, err)
+			require.Equal(t, impacts[create].Fingerprint, fingerprint)
+
+			b.run()
+			require.Equal(t, 1, b.await(id, finished).Succeeded)
+		})
+	}
 }
 
 // An operation that 0.3 has started continues after an upgrade.

@@ -5,8 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"strconv"
-	"strings"
 
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgxpool"
@@ -22,8 +20,8 @@ const (
 WHERE operation = $1 AND number IN (SELECT number FROM ebb.operation_items WHERE operation = $1
 	AND state = 'PENDING' AND lane = $4 ORDER BY number LIMIT $3)`
 
-	unsentSQL = `SELECT number, saga_id, aggregate_type, aggregate_id, fingerprint, epoch FROM ebb.operation_items
-WHERE operation = $1 AND state = 'RELEASED' AND response = '' ORDER BY number`
+	unsentSQL = `SELECT number, saga_id, aggregate_type, aggregate_id, fingerprint, history, dead_letter, epoch
+FROM ebb.operation_items WHERE operation = $1 AND state = 'RELEASED' AND response = '' ORDER BY number`
 
 	sentSQL = `UPDATE ebb.operation_items SET response = 'ACCEPTED', state = CASE WHEN $3 = '' THEN state ELSE 'SKIPPED' END,
 	reason = $3, changed = $4
@@ -42,36 +40,13 @@ func (r *Runner) releaseCancels(ctx context.Context, o operation) error {
 	})
 }
 
-// cancelBasis is what the preview of a cancel rests on. Its text is the fingerprint of the cancel's item.
-//
-// The work is not enough. A shipment or a refund that has no undo adds none, but may change the operator's mind.
-type cancelBasis struct {
-	// work and history are the Fingerprint and the History of the cancel's saga.Impact. An item from release 0.3 or earlier
-	// has only work.
-	work, history string
-	// deadLetter is the ID of the undelivered event that the preview has listed, or "0".
-	deadLetter string
-}
-
-func newCancelBasis(impact saga.Impact, undelivered inspect.UndeliveredEvent) cancelBasis {
-	return cancelBasis{work: impact.Fingerprint, history: impact.History, deadLetter: strconv.FormatInt(undelivered.DeadLetter, 10)}
-}
-
-func (b cancelBasis) String() string { return b.work + "/" + b.history + "/" + b.deadLetter }
-
-func parseCancelBasis(fingerprint string) cancelBasis {
-	work, rest, _ := strings.Cut(fingerprint, "/")
-	history, deadLetter, _ := strings.Cut(rest, "/")
-	return cancelBasis{work: work, history: history, deadLetter: deadLetter}
-}
-
 // unsentCancel is a released item that has not been canceled yet.
 type unsentCancel struct {
 	Number int
 	Saga   [16]byte
 	sagastore.Key
-	Fingerprint string
-	Creates     int64 // the aggregate's create sagas at the time of the preview
+	basis
+	Creates int64 // the aggregate's create sagas at the time of the preview
 }
 
 // sendCancels cancels the aggregates of released items.
@@ -129,12 +104,15 @@ func (i unsentCancel) cancel(ctx context.Context, cfg inspect.StatusConfig, by s
 
 // checkDeadLetters returns ErrChanged if the aggregate has an undelivered event that the preview did not list.
 func (i unsentCancel) checkDeadLetters(ctx context.Context, cfg inspect.StatusConfig) error {
+	if i.hasOnlyFingerprint() {
+		return nil
+	}
 	events, err := inspect.UndeliveredEvents(ctx, cfg, []sagastore.Key{i.Key})
 	if err != nil {
 		return err
 	}
 	event, exists := events[i.Key]
-	if exists && parseCancelBasis(i.Fingerprint).deadLetter != strconv.FormatInt(event.DeadLetter, 10) {
+	if exists && event.DeadLetter != i.DeadLetter {
 		return fmt.Errorf("cancel %s: %w", i.Key, ErrChanged)
 	}
 	return nil
@@ -159,10 +137,8 @@ func (i unsentCancel) checkNotRecreated(ctx context.Context, pool *pgxpool.Pool)
 // cancel may cause no work instead, so that it can be repeated after a crash.
 func (i unsentCancel) check(_ context.Context, _ pgx.Tx, results []sagastore.Released) error {
 	impact := results[0].Impact
-	previewed := parseCancelBasis(i.Fingerprint)
-	hasOtherWork := len(impact.Work) > 0 && impact.Fingerprint != previewed.work
-	hasOtherHistory := previewed.history != "" && impact.History != previewed.history
-	if hasOtherWork || hasOtherHistory {
+	hasOtherWork := len(impact.Work) > 0 && impact.Fingerprint != i.Fingerprint
+	if hasOtherWork || i.hasOtherHistory(impact) {
 		return fmt.Errorf("cancel %s: %w", i.Key, ErrChanged)
 	}
 	return nil
@@ -180,7 +156,7 @@ func CancelAggregate(ctx context.Context, cfg inspect.StatusConfig, key sagastor
 		return fmt.Errorf("%w: the plan includes aggregates other than %s", ErrInvalid, key)
 	}
 	for n, item := range items {
-		i := unsentCancel{Saga: item.Saga, Key: key, Fingerprint: item.Fingerprint, Creates: item.Epoch}
+		i := unsentCancel{Saga: item.Saga, Key: key, basis: item.basis, Creates: item.Epoch}
 		by.BeforeCommit = i.check
 		cancel := func(by sagastore.Action) error { return i.cancel(ctx, cfg, by) }
 		if n == 0 {

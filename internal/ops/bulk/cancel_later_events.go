@@ -70,7 +70,7 @@ func (p *planner) addLaterEvents(ctx context.Context, cancels []sagastore.Releas
 }
 
 // addUndeliveredEvents lists the dead letters of the canceled aggregates. An operator who knows of an undelivered
-// delivery may not want to refund its order. It also completes the cancels' fingerprints; see cancelBasis.
+// delivery may not want to refund its order. It also completes the basis of each cancel.
 func (p *planner) addUndeliveredEvents(ctx context.Context, cancels []sagastore.Released) error {
 	var keys []sagastore.Key
 	for _, cancel := range cancels {
@@ -83,7 +83,9 @@ func (p *planner) addUndeliveredEvents(ctx context.Context, cancels []sagastore.
 		return err
 	}
 	for _, cancel := range cancels {
-		p.fingerprints[cancel.SelectedStep] = newCancelBasis(cancel.Impact, events[p.aggregates[cancel.Saga]]).String()
+		p.bases[cancel.SelectedStep] = basis{
+			Fingerprint: cancel.Impact.Fingerprint, History: cancel.Impact.History, DeadLetter: events[p.aggregates[cancel.Saga]].DeadLetter,
+		}
 	}
 	const effect = "it is an undelivered dead letter, so this preview does not take it into account; check it before you cancel"
 	for _, key := range keys {

@@ -164,7 +164,8 @@ func (d Decision) Apply(ctx context.Context, cfg inspect.StatusConfig, plan stri
 		return err
 	}
 	by.BeforeCommit = func(_ context.Context, _ pgx.Tx, results []sagastore.Released) error {
-		if fingerprintOf(d.Action, results[0].Impact) != items[0].Fingerprint {
+		impact := results[0].Impact
+		if impact.Fingerprint != items[0].Fingerprint || items[0].hasOtherHistory(impact) {
 			return ErrChanged
 		}
 		return nil
@@ -174,13 +175,13 @@ func (d Decision) Apply(ctx context.Context, cfg inspect.StatusConfig, plan stri
 	})
 }
 
-// fingerprintOf returns what must stay the same between an action's preview and its execution. Undoing a saga is a cancel,
-// so it rests on the aggregate's history too; see cancelBasis.
-func fingerprintOf(action explain.Action, impact saga.Impact) string {
+// basisOf returns what must stay the same between an action's preview and its execution. Undoing a saga is a cancel,
+// so it rests on the aggregate's history too.
+func basisOf(action explain.Action, impact saga.Impact) basis {
 	if action == explain.Compensate {
-		return impact.Fingerprint + "/" + impact.History
+		return basis{Fingerprint: impact.Fingerprint, History: impact.History}
 	}
-	return impact.Fingerprint
+	return basis{Fingerprint: impact.Fingerprint}
 }
 
 // resolveStep applies r to one step, and calls then before the transaction commits.

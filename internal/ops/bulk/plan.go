@@ -292,7 +292,7 @@ func (p *planner) setItems(ctx context.Context, steps []sagastore.SelectedStep) 
 		key := p.aggregates[t.Saga]
 		p.plan.items[i] = planItem{
 			Number: i + 1, Saga: uuid.UUID(t.Saga), Destination: t.Dest, Direction: t.Dir.String(), Epoch: t.Epoch,
-			AggregateType: key.Type, AggregateID: key.ID, Fingerprint: p.fingerprints[t], Answer: p.encryptAnswer(t), Lane: lanes[i],
+			AggregateType: key.Type, AggregateID: key.ID, basis: p.bases[t], Answer: p.encryptAnswer(t), Lane: lanes[i],
 		}
 		if v := p.latest[t.Dest]; v != nil {
 			p.plan.items[i].Version = v.Version
@@ -378,14 +378,14 @@ type planner struct {
 	aggregates map[saga.ID]sagastore.Key
 	skipped    map[sagastore.SelectedStep]bool
 
-	predicate    inspect.Predicate
-	resolution   resolve.Request
-	sheet        *Sheet
-	calls        []doubtfulCall                    // that sheet asks about
-	answers      map[sagastore.SelectedStep]answer // from sheet
-	fingerprints map[sagastore.SelectedStep]string
-	awaited      map[sagastore.SelectedStep][]string      // destinations
-	effects      map[sagastore.SelectedStep][]PlannedStep // on the step itself, and then on others
+	predicate  inspect.Predicate
+	resolution resolve.Request
+	sheet      *Sheet
+	calls      []doubtfulCall                    // that sheet asks about
+	answers    map[sagastore.SelectedStep]answer // from sheet
+	bases      map[sagastore.SelectedStep]basis
+	awaited    map[sagastore.SelectedStep][]string      // destinations
+	effects    map[sagastore.SelectedStep][]PlannedStep // on the step itself, and then on others
 	// repeatedCreates counts the planned calls whose event is an extra create.
 	repeatedCreates int
 }
@@ -394,7 +394,7 @@ func newPlanner(cfg inspect.StatusConfig, s Selection) *planner {
 	return &planner{
 		cfg: cfg, action: s.Action,
 		counts: map[PlannedSteps]int{}, included: map[sagastore.Key]int{}, skipped: map[sagastore.SelectedStep]bool{},
-		resolution: s.Resolution, sheet: s.Sheet, fingerprints: map[sagastore.SelectedStep]string{},
+		resolution: s.Resolution, sheet: s.Sheet, bases: map[sagastore.SelectedStep]basis{},
 		awaited: map[sagastore.SelectedStep][]string{}, effects: map[sagastore.SelectedStep][]PlannedStep{},
 		plan: Plan{Header: Header{Action: s.Action, target: s.Target()}, LeftOut: s.leftOutEffect()},
 	}

@@ -44,8 +44,7 @@ type planItem struct {
 	Destination string    `json:"destination"`
 	Direction   string    `json:"direction"`
 	Epoch       int64     `json:"epoch"`
-	// Fingerprint is that of the item's previewed saga.Impact.
-	Fingerprint string `json:"fingerprint"`
+	basis
 	// Lane groups the items that are paced together.
 	Lane string `json:"lane,omitempty"`
 	// Answer is the stored form of the item's own resolve.Request, if the plan is for an answer sheet.
@@ -163,11 +162,11 @@ const startSQL = `WITH started AS (
 	INSERT INTO ebb.operations (plan, action, selection, rate, who, reason, target) VALUES ($1::text::uuid, $2, $3, $4, $5, $6, $8)
 	ON CONFLICT (plan) DO NOTHING RETURNING id
 ) INSERT INTO ebb.operation_items
-	(operation, number, saga_id, destination, direction, epoch, aggregate_type, aggregate_id, fingerprint, answer, lane)
+	(operation, number, saga_id, destination, direction, epoch, aggregate_type, aggregate_id, fingerprint, answer, lane, history, dead_letter)
 SELECT started.id, number, saga_id, destination, direction, epoch, aggregate_type, aggregate_id, fingerprint, decode(answer, 'base64'),
-	coalesce(lane, '')
+	coalesce(lane, ''), coalesce(history, ''), coalesce(dead_letter, 0)
 FROM started, json_to_recordset($7::text::json) AS i (number int, saga_id uuid, destination text, direction text, epoch bigint,
-	aggregate_type text, aggregate_id text, fingerprint text, answer text, lane text)`
+	aggregate_type text, aggregate_id text, fingerprint text, answer text, lane text, history text, dead_letter bigint)`
 
 // checkVersions returns ErrStale if the plan has not been started and one of its destinations has
 // changed since the preview.

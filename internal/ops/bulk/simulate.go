@@ -46,7 +46,7 @@ func (p *planner) add(ctx context.Context, results []sagastore.Released) error {
 	var causes []sagastore.SelectedStep // of each step
 	planned := map[inspect.Call]*sagastore.CorrectedUndo{}
 	for _, r := range results {
-		p.fingerprints[r.SelectedStep] = fingerprintOf(p.resolution.Action, r.Impact)
+		p.bases[r.SelectedStep] = basisOf(p.resolution.Action, r.Impact)
 		p.awaited[r.SelectedStep] = p.action.awaitedDestinations(r)
 		if slices.ContainsFunc(r.Impact.Work, isDecision) {
 			p.plan.AsksForDecision = true
