@@ -47,6 +47,8 @@ type pass struct {
 	results    map[key]Result
 	// pending holds the results that tasks have yet to report.
 	pending map[key]bool
+	// hasReadDeclinedRows is set once keepDeclinedRows has added its results.
+	hasReadDeclinedRows bool
 }
 
 // report is a task's message about one pending result. A nil result means that there was nothing to
@@ -62,7 +64,7 @@ func (p *pass) run(ctx context.Context) ([]Result, error) {
 	p.pending = map[key]bool{}
 	err := p.applyAll(ctx)
 	if err == nil && !p.DryRun {
-		p.keepDeclinedRows(ctx)
+		err = p.keepDeclinedRows(ctx)
 	}
 	return slices.SortedFunc(maps.Values(p.results), compareResults), err
 }

@@ -29,22 +29,31 @@ func (p *pass) priorRowWarnings(ctx context.Context, spec *sources.Spec, r Resul
 
 // keepDeclinedRows reads the declined rows of each source whose rules have changed since they were last read. It comes last
 // in a pass, so that no destination waits for a large table.
-func (p *pass) keepDeclinedRows(ctx context.Context) {
+//
+// A failure is a result of its own, without a file, because the source's file is in effect by then.
+func (p *pass) keepDeclinedRows(ctx context.Context) error {
 	cfg := declined.Config{Env: p.Env, Store: p.Store, Decoder: p.Decoder}
 	for _, spec := range p.specs {
-		k := key{Source, spec.Aggregate, spec.File}
-		if !p.hasResult(k) || p.isSettled(k) {
+		source, hasResult := p.results[key{Source, spec.Aggregate, spec.File}]
+		if !hasResult || source.Action == Failed {
 			continue
 		}
 		err := backfill.KeepDeclined(ctx, cfg, spec.Aggregate)
-		if err == nil || ctx.Err() != nil {
-			continue
+		if ctx.Err() != nil {
+			return ctx.Err()
 		}
-		r := p.results[k]
-		r.Warnings = append(r.Warnings, fmt.Sprintf("failed to read its declined rows (%s); if your service writes one of them again, "+
-			"its calls are repeated, so correct this and run `ebb apply`", err))
-		p.add(r)
+		if err != nil {
+			err = fmt.Errorf("if your service writes one of its declined rows again, its calls are repeated: %w", err)
+			p.add(Result{Kind: Source, Name: spec.Aggregate}.failed(err, p.fix("let Ebb read and decode the rows of that table")))
+		}
 	}
+	p.hasReadDeclinedRows = true
+	return p.storeProblems(ctx)
+}
+
+// awaitsDeclinedRows reports whether k is the key of a failure that keepDeclinedRows may yet report.
+func (p *pass) awaitsDeclinedRows(k key) bool {
+	return !p.hasReadDeclinedRows && k.kind == Source && k.file == "" && p.specOf(k.name) != nil
 }
 
 // startsWithSource reports whether a new destination belongs to a source that this pass has added for the first time.

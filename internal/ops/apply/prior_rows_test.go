@@ -12,6 +12,7 @@ import (
 	"github.com/ebbline/ebb/internal/ops/apply"
 	"github.com/ebbline/ebb/internal/store/sagastore"
 	"github.com/ebbline/ebb/schemas"
+	"github.com/ebbline/ebb/test/testkit"
 )
 
 func TestRun_CountsTheRowsWrittenWhileASourceFileWasInvalid(t *testing.T) {
@@ -116,4 +117,38 @@ func TestRun_KeepsTheValuesOfRowsThatWereDeclinedEarlier(t *testing.T) {
 
 	require.NoError(t, sagastore.AcceptLoss(ctx, p.cfg.Pool, "source", "booking", sagastore.Action{Who: "operator", Reason: "handled"}))
 	require.Equal(t, 2, keptAfterApply())
+}
+
+func TestRun_FailsUntilTheDeclinedRowsAreRead(t *testing.T) {
+	t.Parallel()
+	p := newProject(t)
+	exec := func(sql string) {
+		_, err := p.cfg.Pool.Exec(t.Context(), sql)
+		require.NoError(t, err)
+	}
+	exec("INSERT INTO public.booking VALUES (1, '7', 'placed', '{}')")
+	for _, name := range []string{"booking", "trip"} {
+		p.saveSource(name, strings.Replace(tableSource(name), "placed: id", "placed: once", 1))
+	}
+	p.apply()
+	require.NoError(t, sagastore.AcceptLoss(t.Context(), p.cfg.Pool, "source", "booking", sagastore.Action{Who: "operator", Reason: "handled"}))
+
+	exec("ALTER TABLE public.booking RENAME payload TO body; ALTER TABLE public.trip RENAME payload TO body")
+	for range 2 {
+		results, err := apply.Run(t.Context(), p.cfg)
+		require.NoError(t, err)
+		require.ErrorContains(t, apply.Failures(results), "source booking: if your service writes one of its declined rows again")
+		require.Contains(t, p.status(), "source booking: if your service writes one of its declined rows again")
+		require.NotContains(t, p.problems(), "trip", "it has never had earlier rows")
+	}
+
+	p.watch()
+	exec("ALTER TABLE public.booking RENAME body TO payload")
+	testkit.Eventually(t, func() (bool, string) {
+		problems := p.problems()
+		return problems == "", problems
+	})
+	var kept int
+	require.NoError(t, p.cfg.Pool.QueryRow(t.Context(), "SELECT count(*) FROM ebb.declined_rows").Scan(&kept))
+	require.Equal(t, 1, kept)
 }

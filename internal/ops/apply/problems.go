@@ -200,7 +200,7 @@ func (p *pass) storeProblems(ctx context.Context) error {
 // must remain until then, because it has the only record of when the destination began to miss events.
 func (p *pass) awaitsResult(k key) bool {
 	isUnreported := func(e destinations.Entry) bool { return k.kind == Destination && k.isSubject(e.Name, e.File) }
-	return p.pending[k] || slices.ContainsFunc(p.unreported, isUnreported)
+	return p.pending[k] || p.awaitsDeclinedRows(k) || slices.ContainsFunc(p.unreported, isUnreported)
 }
 
 // validText replaces what PostgreSQL rejects in text. A reason may quote a corrupt file.
