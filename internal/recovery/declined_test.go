@@ -86,3 +86,13 @@ func TestDeclined_ValuesSurviveARestoreAndThePruningOfTheirRows(t *testing.T) {
 	s.requireCalls("new")
 	require.Equal(t, []string{"repeat", "repeat", "create"}, s.query("SELECT kind FROM ebb.sagas ORDER BY aggregate_id"))
 }
+
+func TestDeclined_BackfilledRowRepeatsOneThatIsLeftOut(t *testing.T) {
+	t.Parallel()
+	s := setupLateShop(t, priorRow{20, "1", "Placed", "handled"}, priorRow{90, "1", "Placed", "handled"})
+	s.setRule("$.name")
+	requireHeld(t, s.repair(backfillLastHour), 1, "the backfill leaves out a row")
+	s.requireCalls("")
+	s.releaseHeld("handled")
+	s.requireCalls("")
+}

@@ -5,7 +5,8 @@
 // `ebb apply` reads the table again when a rule or the mapping changes. That also covers the answers that an earlier release
 // has recorded. Package sagastore stores the values, and compares new events with them.
 //
-// Keeping the value of a row that is sent after all does no harm, because no row is taken for its own repeat.
+// The rows that a backfill is about to send are read too. Of the rows with one value, only the oldest can then cause calls, and
+// the others are its repeats. If the backfill leaves that row out, none of them causes any.
 package declined
 
 import (

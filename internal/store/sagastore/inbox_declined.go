@@ -7,7 +7,9 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
+	"time"
 
 	"github.com/jackc/pgx/v5"
 
@@ -18,8 +20,10 @@ import (
 // A declined row predates its source, and an operator has said that it needs no delivery. It has no event, so
 // ebb.declined_rows keeps its unique_by value instead. A later row with that value is a repeat.
 //
-// A declined row itself is never compared with these values. An operator can therefore still send it in a backfill, and
-// nothing has to be deleted for that. The values are keyed hashes, so neither an erasure nor retention deletes them.
+// Each value has one key, which is that of its oldest row. That row is not its own repeat, so an operator can still send it
+// in a backfill, and nothing has to be deleted for that. The other rows with its value repeat it, even in a backfill.
+//
+// The values are keyed hashes, so neither an erasure nor retention deletes them.
 
 // Reasons why a row may or may not repeat a declined one.
 var (
@@ -74,20 +78,28 @@ const (
 	declinedEntrySize = 10_000
 )
 
-// insertDeclinedSQL takes the data of a RowsDeclined entry. It inserts the keys that are not stored yet.
+// insertDeclinedSQL takes the data of a RowsDeclined entry. It inserts the keys whose values are not stored yet.
 var insertDeclinedSQL = `INSERT INTO ebb.declined_rows (prefix, keys)
 SELECT prefix, array_agg(key) FROM (
 	WITH entry AS MATERIALIZED (SELECT decode($1::jsonb ->> 'keys', 'base64') AS keys)
 	SELECT DISTINCT substr(keys, at, 2) AS prefix, substr(keys, at, 16) AS key FROM entry, generate_series(1, length(keys), 16) AS at
 ) AS k
-WHERE (SELECT bool_or(k.key = ANY (d.keys)) FROM ebb.declined_rows d WHERE d.prefix = k.prefix) IS NOT TRUE GROUP BY prefix`
+WHERE (SELECT bool_or(substr(stored, 1, 8) = substr(k.key, 1, 8)) FROM ebb.declined_rows d, unnest(d.keys) AS stored
+	WHERE d.prefix = k.prefix) IS NOT TRUE GROUP BY prefix`
 
 // DeclinedWriter stores the unique_by values of a source's declined rows. Adding a row again changes nothing.
 type DeclinedWriter struct {
 	store  *core
 	source *sources.Spec
 	secret saga.KeySecret
-	keys   []declinedKey
+	// oldest holds the oldest row with each value in the current batch. An earlier batch takes precedence, which spares the
+	// service's database from sorting its table.
+	oldest map[valuePart]declinedRow
+}
+
+type declinedRow struct {
+	key       declinedKey
+	writtenAt time.Time
 }
 
 // NewDeclinedWriter returns a writer for the rules of a source's file. It requires the owner's role.
@@ -96,7 +108,7 @@ func (in *Inbox) NewDeclinedWriter(ctx context.Context, source *sources.Spec) (*
 	if err != nil {
 		return nil, err
 	}
-	return &DeclinedWriter{store: in.core, source: source, secret: secret}, nil
+	return &DeclinedWriter{store: in.core, source: source, secret: secret, oldest: map[valuePart]declinedRow{}}, nil
 }
 
 // Add adds the event of a row. Its Body is nil if it cannot be decoded.
@@ -108,8 +120,11 @@ func (w *DeclinedWriter) Add(ctx context.Context, e *Event) error {
 	if value == "" {
 		return nil
 	}
-	w.keys = append(w.keys, newDeclinedKey(&w.secret, e, hashUnique(&w.secret, e, value)))
-	if len(w.keys) < declinedBatchSize {
+	key := newDeclinedKey(&w.secret, e, hashUnique(&w.secret, e, value))
+	if other, exists := w.oldest[key.value()]; !exists || e.OccurredAt.Before(other.writtenAt) {
+		w.oldest[key.value()] = declinedRow{key: key, writtenAt: e.OccurredAt}
+	}
+	if len(w.oldest) < declinedBatchSize {
 		return nil
 	}
 	return w.Flush(ctx)
@@ -117,13 +132,13 @@ func (w *DeclinedWriter) Add(ctx context.Context, e *Event) error {
 
 // Flush stores the rows that have been added, and publishes them to the journal.
 func (w *DeclinedWriter) Flush(ctx context.Context) error {
-	slices.SortFunc(w.keys, func(x, y declinedKey) int { return bytes.Compare(x[:], y[:]) })
-	for chunk := range slices.Chunk(w.keys, declinedEntrySize) {
+	rows := slices.SortedFunc(maps.Values(w.oldest), func(x, y declinedRow) int { return bytes.Compare(x.key[:], y.key[:]) })
+	for chunk := range slices.Chunk(rows, declinedEntrySize) {
 		var entry struct {
 			Keys []byte `json:"keys"`
 		}
-		for _, k := range chunk {
-			entry.Keys = append(entry.Keys, k[:]...)
+		for _, row := range chunk {
+			entry.Keys = append(entry.Keys, row.key[:]...)
 		}
 		data, _ := json.Marshal(entry) // bytes encode
 		_, err := w.store.pool.Exec(ctx, `WITH inserted AS (`+insertDeclinedSQL+` RETURNING prefix)
@@ -132,7 +147,7 @@ SELECT ebb.journal($2, $3, $1::jsonb) WHERE EXISTS (SELECT FROM inserted)`, stri
 			return fmt.Errorf("store the values of declined rows: %w", err)
 		}
 	}
-	w.keys = w.keys[:0]
+	clear(w.oldest)
 	return nil
 }
 

@@ -51,6 +51,16 @@ func TestDeclined_RowsCanStillBeSentOnce(t *testing.T) {
 	})
 }
 
+func TestDeclined_SentRowRepeatsAnOlderOneThatIsNotSent(t *testing.T) {
+	t.Parallel()
+	eachUniqueLoad(t, func(t *testing.T, b *testBundle) {
+		b.decline(row(1, "OrderCreated", "a"), row(2, "OrderCreated", "a"))
+		b.decline(row(2, "OrderCreated", "a")) // the service has deleted the first row
+		b.read("authorize", row(2, "OrderCreated", "a"))
+		require.Equal(t, []string{"repeat"}, b.kinds())
+	})
+}
+
 func TestDeclined_CancelThatIsWrittenAgainSparesTheNextAttempt(t *testing.T) {
 	t.Parallel()
 	eachUniqueLoad(t, func(t *testing.T, b *testBundle) {
