@@ -57,4 +57,5 @@ lookup:
     - rejected: response.status == "rejected"
     - not_found: status == 404 && response.code == "not_found"
   consistency_delay: 10s
+# With max_attempts, a call that is not found after its last attempt counts as rejected. Omit that key to have Ebb ask instead.
 retry: { max_attempts: 4, max_elapsed: 15m, base: 200ms, max: 10s, retry_after: { header: Retry-After, cap: 10s } }
