@@ -2,7 +2,7 @@ package bulk
 
 import "github.com/ebbline/ebb/internal/saga"
 
-// basis is what the preview of an item rests on, with the column names of ebb.operation_items.
+// basis is what the preview of an item rests on.
 //
 // For a cancel, and for the undoing of a saga, the work is not enough. A shipment or a refund that has no undo adds none,
 // but may change the operator's mind. Only those items have a History.
@@ -11,7 +11,7 @@ type basis struct {
 	Fingerprint string `json:"fingerprint"`
 	History     string `json:"history,omitempty"`
 	// DeadLetter is the ID of the undelivered event that the preview of a cancel has listed, or 0.
-	DeadLetter int64 `json:"dead_letter,omitempty"`
+	DeadLetter int64 `json:"deadLetter,omitempty"`
 }
 
 // hasOnlyFingerprint reports whether the rest of the preview is unknown, as for a cancel that release 0.3 has planned.

@@ -164,9 +164,9 @@ const startSQL = `WITH started AS (
 ) INSERT INTO ebb.operation_items
 	(operation, number, saga_id, destination, direction, epoch, aggregate_type, aggregate_id, fingerprint, answer, lane, history, dead_letter)
 SELECT started.id, number, saga_id, destination, direction, epoch, aggregate_type, aggregate_id, fingerprint, decode(answer, 'base64'),
-	coalesce(lane, ''), coalesce(history, ''), coalesce(dead_letter, 0)
+	coalesce(lane, ''), coalesce(history, ''), coalesce("deadLetter", 0)
 FROM started, json_to_recordset($7::text::json) AS i (number int, saga_id uuid, destination text, direction text, epoch bigint,
-	aggregate_type text, aggregate_id text, fingerprint text, answer text, lane text, history text, dead_letter bigint)`
+	aggregate_type text, aggregate_id text, fingerprint text, answer text, lane text, history text, "deadLetter" bigint)`
 
 // checkVersions returns ErrStale if the plan has not been started and one of its destinations has
 // changed since the preview.
