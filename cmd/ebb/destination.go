@@ -20,6 +20,8 @@ type destinationCmd struct {
 	Resume destinationResumeCmd `cmd:"" help:"Resume sending calls to a paused destination."`
 
 	Conditions destinationConditionsCmd `cmd:"" help:"Show the conditions that a deployment has changed, or choose those for its waiting calls."`
+
+	DismissWebhook destinationDismissWebhookCmd `cmd:"" help:"Keep the result of a finished call whose webhook Ebb cannot check."`
 }
 
 // destinationArg selects a registered destination.
@@ -61,6 +63,26 @@ func (c *destinationPauseCmd) Run(e *env) error {
 			return fmt.Errorf("%w; if you mean that, add --shorten", err)
 		}
 		return err
+	})
+}
+
+type destinationDismissWebhookCmd struct {
+	destinationArg
+	ID     string `arg:"" help:"The vendor's ID, as ebb status prints it."`
+	Reason string `help:"Reason to record in the audit log." required:"" placeholder:"TEXT"`
+}
+
+func (destinationDismissWebhookCmd) Help() string {
+	return `Check the call at the API first. If it has failed, add its state to the poll's rules instead, and Ebb opens a conflict.
+
+Example:
+
+  ebb destination dismiss-webhook billing re_81 --reason "the refund has arrived"`
+}
+
+func (c *destinationDismissWebhookCmd) Run(e *env) error {
+	return c.change(e, "dismiss-webhook", "is no longer polled for this webhook", func(operator *sagastore.Operator) error {
+		return operator.DismissWebhook(e.ctx, c.Name, c.ID, e.auditInfo(c.Reason))
 	})
 }
 

@@ -70,6 +70,7 @@ func suggestions(text string) map[string][]suggest.Command {
 		"PauseDestination":   {suggest.PauseDestination("billing")},
 		"ShowConditions":     {suggest.ShowConditions("billing", 2)},
 		"UseConditions":      {suggest.UseConditions("billing", 2, "old"), suggest.UseConditions("billing", 2, "new")},
+		"DismissWebhook":     {suggest.DismissWebhook("billing", "re_81")},
 		"ResumeDestination":  {suggest.ResumeDestination("billing")},
 		"CompensateHeld":     {suggest.CompensateHeld("billing")},
 		"ShowOperation":      {suggest.ShowOperation(7)},

@@ -1,21 +1,145 @@
 package saga
 
-// A request can fail after it has succeeded, or succeed after it has ended in another way. A webhook
-// that has only its ID therefore causes a recheck, which is one poll of a request that is no longer
-// pending. A recheck is no attempt of the step, and delays nothing. Its result goes to Deliver.
+import "slices"
 
-// NeedsRecheck reports whether a webhook about the latest request of step t must cause a recheck.
-//
-// A pending step has polls of its own. Nothing depends on a notice, or on a call without an undo
-// that was abandoned. Once its undo has begun, a call that was voided looks like one that has failed.
-func (s *Saga) NeedsRecheck(t *Step) bool {
-	isAbandonedForGood := t.State == Abandoned && t.Rules.UndoNone
-	return !t.Pending() && !t.IsNotice() && !isAbandonedForGood && !s.undoHasBegun(t)
+// A request can fail after it has succeeded, or succeed after it has ended in another way. A webhook
+// that has only its ID therefore causes a recheck, which polls a request that is no longer pending.
+// A recheck is no attempt of the step, and delays nothing. It is kept until Ebb knows whether the
+// record still holds, and a contradiction goes to Deliver.
+
+// NamedRequest is what a step's calls tell about the request that a webhook has named.
+type NamedRequest struct {
+	// Latest is the latest final result that Ebb has seen, or zero. That of a conflict counts, even
+	// if it was dismissed.
+	Latest Outcome
+	// Stale is set if the step has another request by now.
+	Stale bool
 }
 
-// undoHasBegun reports whether t is a call whose undo has been claimed, or ended by an operator. A call
-// without an undo gets a skipped undo step, which does not count.
-func (s *Saga) undoHasBegun(t *Step) bool {
+// Recheck is what the poll of a recheck has found.
+type Recheck struct {
+	Outcome Outcome
+	// Reason explains an outcome that is neither final nor pending.
+	Reason string
+	// Unmatched is set if the API has answered with a state that matches no rule.
+	Unmatched bool
+	// Mentions is needed only for a call whose poll is rejected or unmatched.
+	Mentions []Mention
+	// Epoch is that of the step before the poll.
+	Epoch int64
+	// HasWaited is set if an earlier poll has had no answer, or the first one was overdue.
+	HasWaited bool
+}
+
+// Mention is another step of the aggregate whose request has the vendor ID of a recheck, and that
+// may have had an effect.
+type Mention struct {
+	Saga ID
+	Dest string
+	Dir  Direction
+	// Succeeded is false if the step has no result yet.
+	Succeeded bool
+	// OnlyID is set if the request has no query, and no field besides the ID, such as an amount.
+	OnlyID bool
+	// ShowsRejection is set if its response is the rechecked record, in a state that the poll rejects.
+	ShowsRejection bool
+}
+
+// RecheckVerdict is what becomes of a recheck after a poll.
+type RecheckVerdict uint8
+
+// Verdicts of JudgeRecheck.
+const (
+	RecheckEnds     RecheckVerdict = iota + 1 // the record holds, or no longer matters
+	RecheckWaits                              // Ebb cannot know, so it polls again
+	RecheckDelivers                           // the result is news, and goes to Deliver
+)
+
+// NeedsRecheck reports whether a webhook about request r of step t must cause a recheck.
+//
+// A pending step has polls of its own. Nothing depends on a notice, or on a call without an undo
+// that was abandoned. A call that may have been undone looks like one that has failed.
+func (s *Saga) NeedsRecheck(t *Step, r NamedRequest) bool {
+	hasUndo := t.Dir == Do && !t.Rules.UndoNone
+	switch {
+	case t.IsNotice():
+		return false
+	case r.Stale: // a redo has undone the earlier call, unless that has failed
+		return !hasUndo || s.Step(t.Dest, Undo) == nil || r.Latest == OutcomeRejected
+	case t.Pending(), t.State == Abandoned && t.Rules.UndoNone:
+		return false
+	}
+	return !s.mayBeUndone(t)
+}
+
+// mayBeUndone reports whether t is a call whose undo has ended, or may take effect. An undo that only
+// waits, or that was refused, has changed nothing. A call without an undo gets a skipped undo step,
+// which does not count.
+func (s *Saga) mayBeUndone(t *Step) bool {
 	u := s.undoOf(t)
-	return t.Dir == Do && t.UndoMode != UndoNone && u != nil && (u.Epoch > 0 || u.State.Terminal())
+	return t.Dir == Do && t.UndoMode != UndoNone && u != nil && (u.mayTakeEffect() || u.State.Terminal())
+}
+
+// JudgeRecheck decides what a poll means for request r of step t, and says why. It changes nothing.
+func (a *Aggregate) JudgeRecheck(s *Saga, t *Step, r NamedRequest, poll Recheck) (RecheckVerdict, string) {
+	// An undo that began before the first poll could answer would have excluded the webhook too, had
+	// that come a moment later. Once a recheck has had to wait, an undo no longer ends it.
+	if !poll.HasWaited && !s.NeedsRecheck(t, r) {
+		return RecheckEnds, "no longer needed"
+	}
+
+	// Ebb's own calls change a record too. A capture leads to a state that the poll need not list,
+	// and an API reports a voided authorization like a declined one.
+	unfinished := ""
+	for _, m := range poll.Mentions {
+		e, other := a.findStep(m.Saga, m.Dest, m.Dir)
+		switch {
+		case t.Dir == Undo, other == nil:
+		case !r.Stale && other.Seq != 0 && other.Seq < t.Seq: // it came first, so the ID is a reference of the order
+		case !m.Succeeded:
+			unfinished = m.Dest
+		case poll.Unmatched && !other.IsNotice():
+			return RecheckEnds, "the state matches no rule, but follows a call to " + m.Dest
+		case poll.Outcome == OutcomeRejected && m.ShowsRejection,
+			poll.Outcome == OutcomeRejected && m.OnlyID && e != s && e.replaces(t, other):
+			return RecheckEnds, "a call to " + m.Dest + " has voided it"
+		}
+	}
+
+	succeeded := poll.Outcome == OutcomeSucceeded
+	switch {
+	case poll.Outcome == OutcomePending:
+		return RecheckEnds, "pending"
+	case !succeeded && poll.Outcome != OutcomeRejected:
+		return RecheckWaits, poll.Reason
+	case !t.State.Terminal() && t.Epoch != poll.Epoch: // the result could finish the step
+		return RecheckWaits, "the step was attempted during the poll"
+	case succeeded == r.isKnownSuccess(t):
+		return RecheckEnds, "the result is already known"
+	case !succeeded && unfinished != "":
+		return RecheckWaits, "the call is reported as failed, but an unfinished call to " + unfinished + " may have voided it"
+	}
+	return RecheckDelivers, ""
+}
+
+// replaces reports whether s has the form of an edit that replaces call t: it has called the same
+// destination again, and void is an owed call to another one.
+func (s *Saga) replaces(t, void *Step) bool {
+	if void.Dir != Do || !void.Rules.IsOwed() {
+		return false
+	}
+	return slices.ContainsFunc(s.Steps, func(again *Step) bool {
+		isSameDestination := again.Dest == t.Dest || slices.Contains(t.Rules.LaterNames, again.Dest)
+		return isSameDestination && again != void && again.Dir == Do && again.State == Succeeded
+	})
+}
+
+// isKnownSuccess reports whether Ebb believes that request r of step t has succeeded. Only a poll
+// that says otherwise is news. Comparing the bodies would not do, because two polls can differ in a
+// timestamp.
+func (r NamedRequest) isKnownSuccess(t *Step) bool {
+	if r.Latest != 0 {
+		return r.Latest == OutcomeSucceeded
+	}
+	return !r.Stale && t.State == Succeeded && !t.CompletedManually // an operator has recorded it without the ID
 }

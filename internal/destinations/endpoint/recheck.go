@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"net/url"
 	"regexp"
+	"strings"
 	"time"
 
 	"github.com/ebbline/ebb/internal/destinations/classify"
@@ -16,11 +17,8 @@ import (
 	"github.com/ebbline/ebb/internal/store/sagastore"
 )
 
-// recheck polls a request that is no longer pending. See [sagastore.Steps.RecordRecheck] for the outcomes.
+// recheck polls a request that is no longer pending. [saga.Aggregate.JudgeRecheck] decides what the result means.
 func (e *Endpoint) recheck(ctx context.Context, t target) sagastore.AttemptResult {
-	if t.poll() == nil && t.lookup() == nil { // only another route has one
-		return withoutNews("the destination file has no poll")
-	}
 	accepted := storedExchange(t.Recheck.Accepted).Response
 	poll := e.recheckRequest
 	if t.spec.Handler || e.cfg.Live.Handler {
@@ -30,15 +28,15 @@ func (e *Endpoint) recheck(ctx context.Context, t target) sagastore.AttemptResul
 	body := string(out.Exchange.Body)
 	switch outcome := out.Result.Outcome; {
 	case outcome == saga.OutcomeSucceeded && t.Recheck.Stale && body != "" && !mentions(body, t.Recheck.VendorID):
-		return withoutNews("the record is that of a later request") // the query has used the latest key
-	case outcome == saga.OutcomeRejected && t.Dir == saga.Do:
-		return e.unlessVoided(ctx, t, accepted, out)
+		return withoutAnswer("the API has returned the record of a later request") // the query has used the latest key
+	case t.Dir == saga.Do && (outcome == saga.OutcomeRejected || out.Unmatched):
+		var err error
+		out.Mentions, err = e.findMentions(ctx, t, accepted) // after the poll, so it has every call that the poll has seen
+		if err != nil {
+			return withoutAnswer(err.Error())
+		}
 	}
 	return out
-}
-
-func withoutNews(reason string) sagastore.AttemptResult {
-	return sagastore.AttemptResult{Result: saga.Result{Outcome: saga.OutcomeSkipped, Reason: reason}}
 }
 
 func withoutAnswer(reason string) sagastore.AttemptResult {
@@ -55,12 +53,10 @@ func (e *Endpoint) recheckRequest(ctx context.Context, t target, accepted render
 	if a.Outcome == saga.OutcomeParked && t.lookup() != nil {
 		a = e.sendLookup(ctx, t, t)
 	}
-	// The rules of a poll need not list what follows a success, such as the capture of an authorization.
-	hasOtherState := a.Unmatched && (a.ruleErr == nil || mentions(string(a.Body), t.Recheck.VendorID))
-	if hasOtherState {
-		return withoutNews(a.Reason)
-	}
-	return e.queryResult(ctx, t, a)
+	out := e.queryResult(ctx, t, a)
+	// A rule can also fail on a response that is no record at all, such as an error page.
+	out.Unmatched = a.Unmatched && (a.ruleErr == nil || mentions(string(a.Body), t.Recheck.VendorID))
+	return out
 }
 
 // classifyRecheck classifies the response to a poll. A rule for a 404 cannot read the latest pending response, which
@@ -72,7 +68,7 @@ func classifyRecheck(poll *config.Query, scope render.Scope) classify.Verdict {
 // recheckHandler calls Poll or PollUndo, or else Find or FindUndo.
 func (e *Endpoint) recheckHandler(ctx context.Context, t target, accepted render.Response) sagastore.AttemptResult {
 	if !t.spec.Handler || e.cfg.Handler == nil {
-		return withoutNews("the destination was switched between HTTP and a Go handler")
+		return withoutAnswer("the destination was switched between HTTP and a Go handler")
 	}
 	call, err := e.handlerCall(t)
 	if err != nil {
@@ -98,30 +94,45 @@ func (e *Endpoint) recheckHandler(ctx context.Context, t target, accepted render
 	return out
 }
 
-// unlessVoided returns rejection, the result of a recheck, unless Ebb itself has ended the call. An API reports an
-// authorization that an edit has voided like one that was declined.
-//
-// Only a call whose request has the vendor ID can be that void. Most such calls are captures and refunds, which must not
-// hide a failure. So it also has to belong to an event that has replaced the call, or its own response has to show the
-// rejected state. Any other void opens a conflict, and an operator decides.
-func (e *Endpoint) unlessVoided(
-	ctx context.Context, t target, accepted render.Response, rejection sagastore.AttemptResult,
-) sagastore.AttemptResult {
-	others, err := e.cfg.Store.OtherCalls(ctx, t.Claimed) // after the poll, so it has every call that the poll has seen
+// findMentions returns the other steps of the aggregate whose requests have the vendor ID.
+func (e *Endpoint) findMentions(ctx context.Context, t target, accepted render.Response) ([]saga.Mention, error) {
+	others, err := e.cfg.Store.OtherCalls(ctx, t.Claimed)
 	if err != nil {
-		return withoutAnswer(err.Error())
+		return nil, err
 	}
-	out := rejection
+	id := t.Recheck.VendorID
+	var found []saga.Mention
 	for _, other := range others {
-		switch {
-		case !requestMentions(other, t.Recheck.VendorID):
-		case !other.Succeeded:
-			out = withoutAnswer("the call is reported as failed, but an unfinished call to " + other.Dest + " may have voided it")
-		case other.Replaces, t.showsRejection(accepted, storedExchange(other.Response).Response):
-			return withoutNews("a call to " + other.Dest + " has voided it")
+		in, err := unmarshalStored(other.Content, Owner{Saga: other.Saga, Destination: other.Dest})
+		if err != nil {
+			continue // it then explains nothing, so no report is lost
+		}
+		address := in.Request.URL
+		body := string(in.Request.Body)
+		if !mentions(address, id) && !mentions(address, url.PathEscape(id)) && !mentions(body, id) {
+			continue
+		}
+		found = append(found, saga.Mention{
+			Saga: other.Saga, Dest: other.Dest, Dir: other.Dir, Succeeded: other.Succeeded,
+			OnlyID:         !strings.Contains(address, "?") && hasOnly(in.Request.Body, id),
+			ShowsRejection: t.showsRejection(accepted, storedExchange(other.Response).Response),
+		})
+	}
+	return found, nil
+}
+
+// hasOnly reports whether body is empty, or a JSON object with no other value than id.
+func hasOnly(body []byte, id string) bool {
+	var fields map[string]string
+	if len(body) > 0 && json.Unmarshal(body, &fields) != nil {
+		return false
+	}
+	for _, value := range fields {
+		if value != id {
+			return false
 		}
 	}
-	return out
+	return true
 }
 
 // showsRejection reports whether the response to another call is the record of t, and the poll would take it for a rejection.
@@ -132,14 +143,6 @@ func (t target) showsRejection(accepted, response render.Response) bool {
 	scope := t.pollScope(accepted)
 	scope.Response = response
 	return classifyRecheck(t.poll(), scope).Outcome == saga.OutcomeRejected
-}
-
-func requestMentions(call sagastore.OtherCall, id string) bool {
-	in, err := unmarshalStored(call.Content, Owner{Saga: call.Saga, Destination: call.Dest})
-	if err != nil {
-		return false
-	}
-	return mentions(in.Request.URL, id) || mentions(in.Request.URL, url.PathEscape(id)) || mentions(string(in.Request.Body), id)
 }
 
 // mentions reports whether text has id as a whole word, so that pay_1 is not found in pay_12.

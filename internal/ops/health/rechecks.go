@@ -9,7 +9,7 @@ import (
 	"github.com/ebbline/ebb/internal/wording/suggest"
 )
 
-// RecheckFailing is the code of a destination that cannot be polled for the finished calls that webhooks have named.
+// RecheckFailing is the code of a destination whose polls do not tell the state of the finished calls that webhooks have named.
 const RecheckFailing inspect.Code = "recheck.failing"
 
 // checkRechecks only warns, because most webhooks repeat what Ebb knows.
@@ -24,9 +24,11 @@ func checkRechecks(ctx context.Context, p *probe) error {
 	for _, f := range found {
 		p.report(inspect.Finding{
 			Code: RecheckFailing, Severity: inspect.Warning, Subject: "destination " + f.Destination, Since: f.Since,
-			Message: fmt.Sprintf("destination %s: finished calls that a webhook has named cannot be polled (%d in all); the oldest is of %s/%s: %s",
-				f.Destination, f.Count, f.AggregateType, f.AggregateID, f.Reason),
-			Fix: suggest.Fix{Note: "Ebb keeps polling; if the API is working, correct the destination's poll"},
+			Message: fmt.Sprintf("destination %s: finished calls that a webhook has named may have failed (%d in all); the oldest is %q of %s/%s: %s",
+				f.Destination, f.Count, f.VendorID, f.AggregateType, f.AggregateID, f.Reason),
+			Fix: suggest.ShowSaga(f.AggregateType + "/" + f.AggregateID).WithChoice(suggest.Ask("What does the API show for this call?",
+				suggest.Answer{If: "another result"}.WithNote("correct the destination's poll, or start its process, and Ebb opens a conflict"),
+				suggest.DismissWebhook(f.Destination, f.VendorID).If("the recorded result"))),
 		})
 	}
 	return nil

@@ -44,8 +44,9 @@ func (p Purger) AdvanceHorizon(ctx context.Context, keep time.Duration) (since t
 // aggregate types that have a retention of their own to its length in seconds.
 const cutoff = "least($1, statement_timestamp() - ($2::jsonb ->> e.aggregate_type)::bigint * interval '1 second')"
 
-// purgeable matches a finished saga s, with event e, that has had no activity since the cutoff.
+// purgeable matches a finished saga s, with event e, that has had no activity since the cutoff, and has no recheck.
 const purgeable = "(s.state IN ('COMPLETED', 'COMPENSATED') AND s.attention = '' AND NOT s.reopened" +
+	" AND NOT EXISTS (SELECT FROM ebb.rechecks WHERE saga_id = s.id)" +
 	" AND greatest(s.updated_at, e.created_at) < " + cutoff + ")"
 
 const (
@@ -77,7 +78,6 @@ FROM (
 		WHERE s.aggregate_type = c.aggregate_type AND s.aggregate_id = c.aggregate_id AND NOT ` + purgeable + `)
 ), steps AS (DELETE FROM ebb.steps t USING old WHERE t.saga_id = old.id
 ), requests AS (DELETE FROM ebb.requests r USING old WHERE r.saga_id = old.id
-), rechecks AS (DELETE FROM ebb.rechecks r USING old WHERE r.saga_id = old.id
 ), calls AS (DELETE FROM ebb.calls_default c USING old WHERE c.saga_id = old.id
 ), events AS (DELETE FROM ebb.events e USING old WHERE e.id = old.id
 ) DELETE FROM ebb.sagas s USING old WHERE s.id = old.id`

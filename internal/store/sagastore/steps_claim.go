@@ -31,6 +31,7 @@ type ClaimRequest struct {
 	MaxCandidates int
 	// OldestFirst makes Claim take steps in the order in which they became due. Otherwise, first
 	// attempts precede retries, polls and lookups, and the steps that a delay has held back come last.
+	// It also leaves half of Limit to due rechecks, which a backlog of steps would otherwise starve.
 	OldestFirst bool
 	// CatchingUp reports that the cancels of an outage may be unread. Claim then leaves the steps that a delay has held
 	// back, and those that may have been sent in a lost period.
@@ -208,7 +209,7 @@ type candidate struct {
 }
 
 // Claim moves a destination's due steps to CALLING, skipping locked aggregates. A step for which
-// rendering produces no request is resolved or parked immediately. If rechecks are due, it claims only those.
+// rendering produces no request is resolved or parked immediately. Due rechecks fill the rest of the limit.
 func (s *Steps) Claim(ctx context.Context, req ClaimRequest) (out ClaimBatch, err error) {
 	if s.catalog.isOutdated(req) {
 		return ClaimBatch{Next: -1}, nil
@@ -217,10 +218,13 @@ func (s *Steps) Claim(ctx context.Context, req ClaimRequest) (out ClaimBatch, er
 		out, err = s.claim(ctx, req, additional)
 		return err
 	})
-	if out.hasDueRecheck {
-		return s.claimRechecks(ctx, req)
+	if err != nil || !out.hasDueRecheck {
+		return out, err
 	}
-	return out, err
+	if err := s.claimRechecks(ctx, req, &out); err != nil { // the steps are claimed, so the caller must get them
+		s.log.WarnContext(ctx, "failed to claim rechecks", "destination", req.Destination, "error", err)
+	}
+	return out, nil
 }
 
 // isOutdated reports whether the caller of req has yet to load the destination's latest file.
@@ -248,7 +252,10 @@ func (s *Steps) claim(ctx context.Context, req ClaimRequest, additional []loadSc
 		return ClaimBatch{}, fmt.Errorf("claim: find candidates: %w", err)
 	}
 	out.More = len(found)+out.Busy >= req.Limit
-	if len(found) == 0 || out.hasDueRecheck {
+	if req.OldestFirst && out.hasDueRecheck {
+		req.Limit /= 2
+	}
+	if len(found) == 0 || req.Limit == 0 {
 		u.rollback(ctx)
 		return out, nil
 	}

@@ -177,12 +177,15 @@ func (u *unitOfWork) pollNow(ctx context.Context, r pollRequest) (pollResult, er
 			out.Steps++
 		}
 
-		needed, err := u.needsRecheck(ctx, found, r.VendorID)
-		switch {
-		case err != nil:
+		request, err := loadNamedRequest(ctx, u.tx, found.stepKey, r.VendorID)
+		if err != nil {
 			return out, err
-		case !needed:
-		case !r.canPoll(step(l.agg, found.saga, found.dest, found.dir)):
+		}
+		s := l.agg.Find(found.saga)
+		t := s.Step(found.dest, found.dir)
+		switch {
+		case !s.NeedsRecheck(t, request.NamedRequest):
+		case !r.canPoll(t):
 			lacksPoll = true
 		default:
 			if err := u.queueRecheck(ctx, found.stepKey, r.Callback); err != nil {
@@ -199,23 +202,6 @@ func (u *unitOfWork) pollNow(ctx context.Context, r pollRequest) (pollResult, er
 		out.refusal = cmp.Or(out.refusal, saga.ErrNoPoll)
 	}
 	return out, nil
-}
-
-// needsRecheck reports whether a webhook must cause a recheck of the step's request that has the vendor ID.
-func (u *unitOfWork) needsRecheck(ctx context.Context, found stepWithID, vendorID string) (bool, error) {
-	request, err := loadNamedRequest(ctx, u.tx, found.stepKey, vendorID)
-	if err != nil {
-		return false, err
-	}
-	s := u.aggs[found.aggregate].agg.Find(found.saga)
-	t := s.Step(found.dest, found.dir)
-	if !request.stale {
-		return s.NeedsRecheck(t), nil
-	}
-	// A redo has undone the earlier call, unless that has failed.
-	hasUndo := t.Dir == saga.Do && !t.Rules.UndoNone && s.Step(t.Dest, saga.Undo) != nil
-	mayBeUndone := hasUndo && request.latest != saga.OutcomeRejected
-	return !mayBeUndone && !t.IsNotice(), nil
 }
 
 // awaitsResponse reports whether a step of the aggregate may still become pending with the vendor ID.

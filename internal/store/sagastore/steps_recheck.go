@@ -16,7 +16,7 @@ import (
 // A webhook about a request that is no longer pending is stored as a row of ebb.rechecks, because the
 // vendor does not repeat what was acknowledged. Claim hands that row to a worker like a poll, and
 // RecordRecheck deletes it together with the effect of the answer. A poll without an answer is repeated
-// for as long as the saga is stored.
+// until an operator dismisses the webhook, and retention keeps the saga meanwhile.
 //
 // The row is not part of its step, so that a failing poll cannot delay or park a sound order.
 
@@ -53,6 +53,10 @@ FROM due WHERE (r.saga_id, r.destination, r.direction, r.vendor_id) = (due.saga_
 RETURNING r.saga_id, r.vendor_id, r.claim, r.who`
 
 	ofRecheckClaim = ofStep + " AND claim = $4"
+
+	// isOverdueRecheck also matches a recheck that no process claims.
+	isOverdueRecheck = "reported_at < statement_timestamp() - interval '15 minutes'"
+	isFailingRecheck = "(failures >= 3 OR " + isOverdueRecheck + ")"
 )
 
 // queueRecheck makes a recheck due at once. A poll in progress is fenced, because it may have read the earlier state.
@@ -65,21 +69,25 @@ func (u *unitOfWork) queueRecheck(ctx context.Context, k stepKey, c Callback) er
 	return nil
 }
 
-// claimRechecks claims the due rechecks of a queue. One that cannot be loaded is tried again when its lease expires.
-func (s *Steps) claimRechecks(ctx context.Context, req ClaimRequest) (ClaimBatch, error) {
+// claimRechecks fills the rest of a batch with due rechecks. One that cannot be loaded is tried again when its lease expires.
+func (s *Steps) claimRechecks(ctx context.Context, req ClaimRequest, out *ClaimBatch) error {
+	out.More = true // the next claim finds out when more work is due
+	limit := req.Limit - len(out.Claimed)
+	if limit == 0 {
+		return nil
+	}
 	lease := max(req.Lease, req.LookupLease)
-	rows, _ := s.pool.Query(ctx, claimRechecksSQL, req.Destination, req.Direction.String(), req.Limit, lease) // CollectRows returns the error
+	rows, _ := s.pool.Query(ctx, claimRechecksSQL, req.Destination, req.Direction.String(), limit, lease) // CollectRows returns the error
 	claims, err := pgx.CollectRows(rows, func(row pgx.CollectableRow) (Claimed, error) {
 		c := Claimed{Dest: req.Destination, Dir: req.Direction, Recheck: &Recheck{}}
 		err := row.Scan((*[16]byte)(&c.Saga), &c.Recheck.VendorID, &c.Recheck.claim, &c.Recheck.who)
 		return c, err
 	})
 	if err != nil {
-		return ClaimBatch{}, fmt.Errorf("claim rechecks: %w", err)
+		return fmt.Errorf("claim rechecks: %w", err)
 	}
-	out := ClaimBatch{More: true, Next: -1} // steps may be due too
 	if len(claims) == 0 {
-		out.Busy = 1
+		out.Busy++
 	}
 	for _, c := range claims {
 		loaded, err := s.loadRecheck(ctx, c)
@@ -96,7 +104,7 @@ func (s *Steps) claimRechecks(ctx context.Context, req ClaimRequest) (ClaimBatch
 		}
 		out.Settled++
 	}
-	return out, nil
+	return nil
 }
 
 // loadRecheck completes a claim, so that it describes a poll.
@@ -112,30 +120,34 @@ func (s *Steps) loadRecheck(ctx context.Context, c Claimed) (Claimed, error) {
 	open.LookingUp = true
 	open.Stored = saga.StoredResponse{Kind: saga.Polled}
 	open.Recheck = c.Recheck
-	open.Recheck.Stale = request.stale
+	open.Recheck.Stale = request.Stale
 	open.Recheck.Accepted, err = s.keys.decryptExchange(request.accepted, c.Saga)
 	return open.Claimed, err
 }
 
-// RecordRecheck applies the result of a claim that has a Recheck. A success or a rejection is delivered, unless Ebb
-// has seen it before. OutcomePending and OutcomeSkipped only end the recheck. After any other result, it is repeated.
+// RecordRecheck applies the result of a claim that has a Recheck, as [saga.Aggregate.JudgeRecheck] decides.
 //
 // The error is saga.ErrFenced if a later poll has replaced this one.
 func (s *Steps) RecordRecheck(ctx context.Context, m AttemptResult) error {
 	needs := []loadScope{{key: m.Aggregate, saga: m.Saga, from: wholeHistory}}
 	return s.transact(ctx, "recheck", needs, func(u *unitOfWork) error {
 		var failures int
-		err := u.tx.QueryRow(ctx, "SELECT failures FROM ebb.rechecks WHERE "+ofRecheckClaim+" FOR UPDATE", m.recheckClaim()...).Scan(&failures)
+		var isOverdue bool
+		const sql = "SELECT failures, " + isOverdueRecheck + " FROM ebb.rechecks WHERE " + ofRecheckClaim + " FOR UPDATE"
+		err := u.tx.QueryRow(ctx, sql, m.recheckClaim()...).Scan(&failures, &isOverdue)
 		if errors.Is(err, pgx.ErrNoRows) {
 			return saga.ErrFenced
 		}
 		if err != nil {
 			return err
 		}
-		effect, err := u.applyRecheck(ctx, m, failures)
+		if m.Released {
+			return u.postponeRecheck(ctx, m, failures, "its poll was interrupted")
+		}
+		effect, err := u.applyRecheck(ctx, m, failures > 0 || isOverdue)
 		switch {
 		case errors.Is(err, saga.ErrTooEarly):
-			return u.postponeRecheck(ctx, m, failures)
+			return u.postponeRecheck(ctx, m, failures, effect)
 		case err != nil:
 			return err
 		}
@@ -146,13 +158,13 @@ func (s *Steps) RecordRecheck(ctx context.Context, m AttemptResult) error {
 	})
 }
 
-// applyRecheck returns the effect of a result, for the audit log. The error is saga.ErrTooEarly if it takes another poll.
-func (u *unitOfWork) applyRecheck(ctx context.Context, m AttemptResult, failures int) (effect string, err error) {
+// applyRecheck returns the effect of a result, for the audit log. The error is saga.ErrTooEarly if it takes another poll,
+// and the effect then says why.
+func (u *unitOfWork) applyRecheck(ctx context.Context, m AttemptResult, hasWaited bool) (effect string, err error) {
 	l := u.aggs[m.Aggregate]
 	if l.err != nil {
 		return "", l.err
 	}
-	s := l.agg.Find(m.Saga)
 	t := step(l.agg, m.Saga, m.Dest, m.Dir)
 	if t == nil {
 		return "", saga.ErrNoStep
@@ -161,47 +173,41 @@ func (u *unitOfWork) applyRecheck(ctx context.Context, m AttemptResult, failures
 	if err != nil {
 		return "", err
 	}
-	outcome := m.Result.Outcome
-	name := strings.ToLower(outcome.String())
-	switch {
-	// An undo that overtakes the first poll is as good as earlier than the webhook. One that begins while the polls
-	// are failing must not hide the report.
-	case failures == 0 && !request.stale && !s.NeedsRecheck(t):
-		return "no longer needed", nil
-	case m.Released:
-		return "", saga.ErrTooEarly
-	case outcome == saga.OutcomePending, outcome == saga.OutcomeSkipped:
-		return "no result", nil
-	case outcome != saga.OutcomeSucceeded && outcome != saga.OutcomeRejected:
-		return "", saga.ErrTooEarly
-	case !t.State.Terminal() && t.Epoch != m.Epoch: // the result could finish the step, and may be outdated
-		return "", saga.ErrTooEarly
-	case (outcome == saga.OutcomeSucceeded) == request.isKnownSuccess(t):
-		return name + ": " + saga.DeliveryDuplicate.String(), nil
+	verdict, reason := l.agg.JudgeRecheck(l.agg.Find(m.Saga), t, request.NamedRequest, saga.Recheck{
+		Outcome: m.Result.Outcome, Reason: m.Result.Reason, Unmatched: m.Unmatched, Mentions: m.Mentions, Epoch: m.Epoch, HasWaited: hasWaited,
+	})
+	if verdict == saga.RecheckEnds {
+		return reason, nil
+	}
+	if verdict == saga.RecheckWaits {
+		return reason, saga.ErrTooEarly
 	}
 	d := delivery{Callback: m.webhook(), deliveryTarget: deliveryTarget{saga: m.Saga, dest: m.Dest}, result: &m}
 	d.Dir = m.Dir
 	d.step.Claimed = m.Claimed
 	d.step.Stored = saga.StoredResponse{} // the step is not pending
-	delivered, err := u.applyDelivery(l.agg, &d, t, deliveryHistory{Stale: request.stale}, false)
-	if errors.Is(err, ErrUnverifiable) { // the step's own poll decides
-		return "no result", nil
+	delivered, err := u.applyDelivery(l.agg, &d, t, deliveryHistory{Stale: request.Stale}, false)
+	switch {
+	case errors.Is(err, ErrUnverifiable):
+		return "left to the step's own poll", nil
+	case err != nil:
+		return err.Error(), err
 	}
-	return name + ": " + delivered.String(), err
+	return strings.ToLower(m.Result.Outcome.String()) + ": " + delivered.String(), nil
 }
 
 // maxRecheckBackoff limits the time between two polls of a recheck. The backoff is not that of the file, whose
 // polls may be rare because they only make up for lost webhooks.
 const maxRecheckBackoff = 10 * time.Minute
 
-func (u *unitOfWork) postponeRecheck(ctx context.Context, m AttemptResult, failures int) error {
+func (u *unitOfWork) postponeRecheck(ctx context.Context, m AttemptResult, failures int, reason string) error {
 	backoff := min(time.Second<<min(failures, 10), maxRecheckBackoff)
 	if !m.Released {
 		failures++
 	}
 	const sql = "UPDATE ebb.rechecks SET claim = NULL, failures = $5, due_at = statement_timestamp() + $6::interval, reason = $7 WHERE " +
 		ofRecheckClaim
-	_, err := u.tx.Exec(ctx, sql, append(m.recheckClaim(), failures, max(backoff, m.Result.RetryAfter), sanitize(m.Result.Reason))...)
+	_, err := u.tx.Exec(ctx, sql, append(m.recheckClaim(), failures, max(backoff, m.Result.RetryAfter), sanitize(reason))...)
 	u.ready[queue{m.Dest, m.Dir}] = true // so that its worker sets a timer
 	return err
 }
@@ -221,24 +227,46 @@ func (c *Claimed) webhook() Callback {
 	return Callback{Dest: c.Dest, VendorID: c.Recheck.VendorID, Who: c.Recheck.who}
 }
 
-// FailingRechecks describes the rechecks of a destination whose polls keep failing.
+// FailingRechecks describes the rechecks of a destination that remain without an answer.
 type FailingRechecks struct {
 	Destination string
 	Count       int
 	// The other fields are those of the oldest.
-	Since                              time.Time
-	AggregateType, AggregateID, Reason string
+	Since                                        time.Time
+	AggregateType, AggregateID, VendorID, Reason string
 }
 
-// FindFailingRechecks returns the destinations with a recheck that has had no answer for several polls.
+// FindFailingRechecks returns the destinations with a recheck that has had no answer for several polls, or for long.
 func FindFailingRechecks(ctx context.Context, db pgsession.Database) ([]FailingRechecks, error) {
 	// CollectRows returns the error.
 	rows, _ := db.Query(ctx, `SELECT DISTINCT ON (destination) destination, count(*) OVER (PARTITION BY destination),
-	reported_at, aggregate_type, aggregate_id, r.reason
-FROM ebb.rechecks r JOIN ebb.sagas s ON s.id = saga_id WHERE failures >= 3 ORDER BY destination, reported_at`)
+	reported_at, aggregate_type, aggregate_id, vendor_id, coalesce(nullif(r.reason, ''), 'no process has polled it')
+FROM ebb.rechecks r JOIN ebb.sagas s ON s.id = saga_id WHERE `+isFailingRecheck+` ORDER BY destination, reported_at`)
 	found, err := pgx.CollectRows(rows, pgx.RowToStructByPos[FailingRechecks])
 	if err != nil {
 		return nil, fmt.Errorf("find failing rechecks: %w", err)
 	}
 	return found, nil
+}
+
+// ErrNoRecheck is returned by DismissWebhook if Ebb is not waiting for an answer about the ID.
+var ErrNoRecheck = errors.New("no webhook with this ID is waiting to be checked")
+
+// DismissWebhook ends the rechecks of a vendor ID at a destination, and keeps the recorded results. It returns ErrNoReason or
+// ErrNoRecheck.
+func (o *Operator) DismissWebhook(ctx context.Context, dest, vendorID string, by Action) error {
+	if by.Who == "" || by.Reason == "" {
+		return ErrNoReason
+	}
+	const sql = `WITH dismissed AS (DELETE FROM ebb.rechecks WHERE destination = $1 AND vendor_id = $2 RETURNING saga_id, direction)
+INSERT INTO ebb.operator_actions (who, action, target, reason)
+SELECT $3, 'dismiss webhook of ' || $1 || ' ' || direction, saga_id::text, $4 FROM dismissed`
+	done, err := o.pool.Exec(ctx, sql, sanitize(dest), sanitize(vendorID), sanitize(by.Who), sanitize(by.Reason))
+	if err != nil {
+		return fmt.Errorf("dismiss webhook: %w", err)
+	}
+	if done.RowsAffected() == 0 {
+		return ErrNoRecheck
+	}
+	return nil
 }

@@ -10,23 +10,11 @@ import (
 	"github.com/ebbline/ebb/internal/saga"
 )
 
-// namedRequest is what a step's calls tell about the request that has a vendor ID.
+// namedRequest is the request of a step that has a vendor ID.
 type namedRequest struct {
+	saga.NamedRequest
 	// accepted is the response that a poll reads, in its stored form.
 	accepted Exchange
-	// latest is the latest final result that Ebb has seen, or zero. That of a conflict counts, even if it was dismissed.
-	latest saga.Outcome
-	// stale is set if the step has another request by now.
-	stale bool
-}
-
-// isKnownSuccess reports whether Ebb believes that the request of step t has succeeded. Only a poll that says otherwise
-// is news. Comparing the bodies would not do, because two polls can differ in a timestamp.
-func (r namedRequest) isKnownSuccess(t *saga.Step) bool {
-	if r.latest != 0 {
-		return r.latest == saga.OutcomeSucceeded
-	}
-	return !r.stale && t.State == saga.Succeeded && !t.CompletedManually // an operator has recorded it without the ID
 }
 
 // stepCallsSQL omits the calls that neither identify a request nor end one. The last column is set for the calls of the
@@ -43,7 +31,7 @@ func loadNamedRequest(ctx context.Context, db pgsession.Database, k stepKey, ven
 		queried, delivered, isCurrent bool
 		x                             Exchange
 	)
-	out := namedRequest{stale: true}
+	out := namedRequest{NamedRequest: saga.NamedRequest{Stale: true}}
 	var found bool
 	var owner string     // the ID of the request that the following polls are about
 	var pending Exchange // the response to that request, if it was pending
@@ -74,9 +62,9 @@ func loadNamedRequest(ctx context.Context, db pgsession.Database, k stepKey, ven
 			}
 		}
 		if final := reportedOutcome(outcome); final != 0 {
-			out.latest = final
+			out.Latest = final
 		}
-		out.stale = out.stale && !isCurrent
+		out.Stale = out.Stale && !isCurrent
 		return nil
 	})
 	if err != nil {
@@ -89,19 +77,15 @@ func loadNamedRequest(ctx context.Context, db pgsession.Database, k stepKey, ven
 type OtherCall struct {
 	Saga saga.ID
 	Dest string
+	Dir  saga.Direction
 	// Content is its latest request.
 	Content []byte
 	// Succeeded is false if it may have had an effect, but has no result yet. Response is then zero.
 	Succeeded bool
 	Response  Exchange
-	// Replaces is set if its event has also made a successful call to the recheck's destination, as an edit does.
-	Replaces bool
 }
 
-const otherCallsSQL = `SELECT t.saga_id, t.destination, r.content, t.state = 'SUCCEEDED', coalesce(c.status, 0), c.response_body,
-	t.saga_id <> $1 AND t.direction = 'do' AND t.destination <> ALL ($6) AND EXISTS (
-		SELECT FROM ebb.steps again
-		WHERE again.saga_id = t.saga_id AND again.destination = ANY ($6) AND again.direction = 'do' AND again.state = 'SUCCEEDED')
+const otherCallsSQL = `SELECT t.saga_id, t.destination, t.direction, r.content, t.state = 'SUCCEEDED', coalesce(c.status, 0), c.response_body
 FROM ebb.sagas s JOIN ebb.steps t ON t.saga_id = s.id
 CROSS JOIN LATERAL (
 	SELECT content FROM ebb.requests WHERE (saga_id, destination, direction) = (t.saga_id, t.destination, t.direction)
@@ -117,12 +101,15 @@ WHERE s.aggregate_type = $4 AND s.aggregate_id = $5 AND (t.saga_id, t.destinatio
 
 // OtherCalls returns the other calls and undos of the aggregate of c that have had an effect, or may have.
 func (s *Steps) OtherCalls(ctx context.Context, c Claimed) ([]OtherCall, error) {
-	names := Lineage(Latest(s.catalog.list()), c.Dest)
 	// CollectRows returns the error.
-	rows, _ := s.pool.Query(ctx, otherCallsSQL, [16]byte(c.Saga), c.Dest, c.Dir.String(), c.Aggregate.Type, c.Aggregate.ID, names)
+	rows, _ := s.pool.Query(ctx, otherCallsSQL, [16]byte(c.Saga), c.Dest, c.Dir.String(), c.Aggregate.Type, c.Aggregate.ID)
 	calls, err := pgx.CollectRows(rows, func(row pgx.CollectableRow) (call OtherCall, err error) {
-		err = row.Scan((*[16]byte)(&call.Saga), &call.Dest, &call.Content, &call.Succeeded, &call.Response.Status, &call.Response.Body,
-			&call.Replaces)
+		var dir string
+		err = row.Scan((*[16]byte)(&call.Saga), &call.Dest, &dir, &call.Content, &call.Succeeded, &call.Response.Status, &call.Response.Body)
+		if err != nil {
+			return call, err
+		}
+		call.Dir, err = saga.ParseDirection(dir)
 		if err != nil {
 			return call, err
 		}

@@ -1,8 +1,10 @@
 package sagastore
 
 import (
+	"context"
 	"crypto/rand"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 
@@ -89,7 +91,7 @@ const reportedAsFailed = "recorded as succeeded, now reported as failed"
 func TestRecheck_OpensConflictOnlyForNews(t *testing.T) {
 	t.Parallel()
 	b := paidOrder(t)
-	for _, outcome := range []saga.Outcome{saga.OutcomeSucceeded, saga.OutcomePending, saga.OutcomeSkipped} {
+	for _, outcome := range []saga.Outcome{saga.OutcomeSucceeded, saga.OutcomePending} {
 		b.recheck("pay-1", outcome)
 		require.Empty(t, b.view(1).Attention, outcome)
 		require.Empty(t, b.texts("SELECT vendor_id FROM ebb.rechecks"), outcome)
@@ -142,6 +144,7 @@ func TestRecheck_ChecksUndoButNotItsCall(t *testing.T) {
 	overtaken := b.claimRecheck()
 	b.undoOrder("refund-1")
 	require.NoError(t, b.recordRecheck(overtaken, saga.OutcomeRejected))
+	require.Len(t, b.texts("SELECT reason FROM ebb.operator_actions WHERE reason LIKE '%polled: no longer needed'"), 1)
 	require.Zero(t, b.webhook("pay-1"))
 	require.Empty(t, b.view(1).Attention)
 
@@ -192,4 +195,55 @@ func TestRecheck_RefusesWebhookWithoutPoll(t *testing.T) {
 	b := paidOrder(t)
 	_, err := b.Steps.PollNow(t.Context(), byID("pay-1"), polledFiles(false))
 	require.ErrorIs(t, err, saga.ErrNoPoll)
+}
+
+func TestRecheck_UnclaimedIsReportedAndKeptUntilDismissed(t *testing.T) {
+	t.Parallel()
+	b := paidOrder(t)
+	b.webhook("pay-1")
+	failing, err := FindFailingRechecks(t.Context(), b.pool)
+	require.NoError(t, err)
+	require.Empty(t, failing)
+
+	b.texts("UPDATE ebb.rechecks SET reported_at = now() - interval '1h' RETURNING vendor_id")
+	failing, err = FindFailingRechecks(t.Context(), b.pool)
+	require.NoError(t, err)
+	require.Len(t, failing, 1)
+	require.Equal(t, "pay-1", failing[0].VendorID)
+	require.Equal(t, "no process has polled it", failing[0].Reason)
+
+	purge := func() int64 {
+		deleted, err := Purger{Pool: b.pool}.DeleteSagas(t.Context(), time.Now().Add(time.Hour))
+		require.NoError(t, err)
+		return deleted
+	}
+	require.Zero(t, purge())
+	require.ErrorIs(t, b.Operator.DismissWebhook(t.Context(), "pay", "pay-2", byTester), ErrNoRecheck)
+	require.NoError(t, b.Operator.DismissWebhook(t.Context(), "pay", "pay-1", byTester))
+	require.Contains(t, b.texts("SELECT action FROM ebb.operator_actions"), "dismiss webhook of pay do")
+	require.EqualValues(t, 1, purge())
+}
+
+func TestRecheck_YieldsToStepsWithoutStarving(t *testing.T) {
+	t.Parallel()
+	b := paidOrder(t)
+	b.read("pay", event(2, "OrderCreated", "2", 1), event(3, "OrderCreated", "3", 1))
+	areRechecks := func(limit int, oldestFirst bool) (out []bool) {
+		b.webhook("pay-1")
+		batch, err := b.Steps.Claim(t.Context(), ClaimRequest{
+			Destination: "pay", Direction: saga.Do, Worker: "w", Limit: limit, Lease: time.Minute, OldestFirst: oldestFirst,
+			Prepare: func(context.Context, Claimed, map[string]Response) Prepared {
+				return Prepared{Content: []byte("charge")}
+			},
+		})
+		require.NoError(t, err)
+		require.True(t, batch.More)
+		for _, c := range batch.Claimed {
+			out = append(out, c.Recheck != nil)
+		}
+		return out
+	}
+	require.Equal(t, []bool{false}, areRechecks(1, false))
+	require.Equal(t, []bool{true}, areRechecks(1, true))
+	require.Equal(t, []bool{false, true}, areRechecks(2, false))
 }

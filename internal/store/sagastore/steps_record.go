@@ -35,6 +35,9 @@ type AttemptResult struct {
 	VendorID string
 	// Identity keeps an operator from supplying the response for another step.
 	Identity Identity
+	// Unmatched and Mentions are set only for a recheck. See [saga.Recheck].
+	Unmatched bool
+	Mentions  []saga.Mention
 
 	delivered bool
 }

@@ -152,6 +152,11 @@ func ResumeDestination(name string) Command {
 	return command("destination resume", name).withReason().withEvidence(StatusAll()).withStake(continuing)
 }
 
+// DismissWebhook stops polling for a finished call that a webhook has named.
+func DismissWebhook(destination, vendorID string) Command {
+	return command("destination dismiss-webhook", destination, vendorID).withReason().withEvidence(StatusAll())
+}
+
 // CompensateHeld compensates the sagas that a destination's compensation hold has parked.
 func CompensateHeld(destination string) Command {
 	return command("saga undo-held").withValue("--destination", destination).withReason().withStake(final)
