@@ -29,7 +29,7 @@ func TestCommandTree(t *testing.T) {
 		"init": "", "up": "", "check": "", "test": "", "apply": "", "completion": "",
 		"status": "", "why": "", "replay": "", "recover": "",
 		"saga":        "list show retry record skip stop-undo send-now accept-conflict dismiss-conflict sheet answer cancel undo keep undo-held",
-		"destination": "list show add pause resume conditions",
+		"destination": "list show add pause resume conditions dismiss-webhook",
 		"source":      "list show add backfill remove",
 		"dlq":         "list show retry dismiss",
 		"operation":   "list show wait pause resume stop",

@@ -60,7 +60,8 @@ func TestRecheck_TellsVoidFromPartialRefund(t *testing.T) {
 	} {
 		b := setup(t)
 		b.respondWith(http.StatusOK, `{"ref":"pay_1","state":"failed"}`)
-		other := `{ destination: vault, on: OrderCreated, base_url: "${env:VAULT_URL}", idempotent: true, undo: none, request: ` + request + ` }`
+		other := `{ destination: vault, on: OrderCreated, base_url: "${env:VAULT_URL}", idempotent: true, undo: none, ` +
+			`result: [ { succeeded: response.ok } ], request: ` + request + ` }`
 		store := withOtherCall{
 			versions: versions{text: recheckedVault, latest: recheckedVault},
 			content:  b.prepare(b.endpoint(versions{text: other, latest: other})),

@@ -17,7 +17,7 @@ var (
 	continues = regexp.MustCompile(`^ebb (saga retry .*--destination |destination resume )`)
 	// decides matches all commands that move or abandon money.
 	decides = regexp.MustCompile(`^ebb saga (retry|cancel|record|answer|skip|stop-undo|send-now|keep|undo|undo-held) ` +
-		`|^ebb saga (accept|dismiss)-conflict ` +
+		`|^ebb (saga (accept|dismiss)-conflict|destination dismiss-webhook) ` +
 		`|^ebb (dlq (retry|dismiss)|replay|source backfill|(destination|operation) resume) ` +
 		`|^ebb apply .*--prune\b| --(accept-loss|nothing-lost|takeover|foreign-results|backfill|force)\b`)
 	quoted = regexp.MustCompile("`(ebb [^`]+)`")
