@@ -218,8 +218,11 @@ func (s *Steps) Claim(ctx context.Context, req ClaimRequest) (out ClaimBatch, er
 		out, err = s.claim(ctx, req, additional)
 		return err
 	})
-	if err != nil || !out.hasDueRecheck {
+	if err != nil {
 		return out, err
+	}
+	if !out.hasDueRecheck {
+		return out, nil
 	}
 	if err := s.claimRechecks(ctx, req, &out); err != nil { // the steps are claimed, so the caller must get them
 		s.log.WarnContext(ctx, "failed to claim rechecks", "destination", req.Destination, "error", err)
