@@ -81,6 +81,7 @@ func suggestions(text string) map[string][]suggest.Command {
 		"RetryDeadLetter":    {suggest.RetryDeadLetter(7), suggest.RetryDeadLetter(8, 7)},
 		"DismissDeadLetter":  {suggest.DismissDeadLetter(7)},
 		"Replay":             {suggest.Replay("crm", time.Unix(0, 0), time.Unix(60, 0))},
+		"ReplayAggregate":    {suggest.ReplayAggregate("crm", "order/1")},
 		"AndWait":            {suggest.Replay("crm", time.Unix(0, 0), time.Unix(60, 0)).AndWait()},
 		"RetryDeadLetters":   {suggest.RetryDeadLetters(""), suggest.RetryDeadLetters("outbox.event.booking")},
 		"DismissDeadLetters": {suggest.DismissDeadLetters(""), suggest.DismissDeadLetters("hotel")},

@@ -114,7 +114,9 @@ func (b fixture) checkRefusals(f htmlForm, name, kind string) {
 		f.values.Del(name)
 		refused := b.submit(f)
 		require.Equal(b, 400, refused.status)
-		require.Equal(b, f.values, refused.requireMarked(b.T, name).values)
+		if !f.values.Has("plan") { // the page of a plan is not shown again, because that would make another
+			require.Equal(b, f.values, refused.requireMarked(b.T, name).values)
+		}
 		return
 	}
 

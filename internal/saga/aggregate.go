@@ -61,6 +61,8 @@ type Policy struct {
 	// PivotEvents lists the event types that have Rules.PivotEvent in the latest version of a
 	// destination.
 	PivotEvents []string
+	// Subscribers holds the destinations that now receive each event type, except for notices.
+	Subscribers map[string][]string
 	// RemovedDestinations lists the destinations that were removed, and that no other one has
 	// continued under a new name.
 	RemovedDestinations []string

@@ -22,7 +22,8 @@ import (
 // The step then runs under the latest version that has the chosen verdict, because a request is
 // written for the events that its conditions admit.
 //
-// A notice always follows the latest version (T6).
+// A notice always follows the latest version (T6). For an order that has other destinations than a
+// new one, see conditions_mismatch.go.
 
 // ErrConditionChanged is returned by Retry for a step that would only park again.
 var ErrConditionChanged = errors.New("a deployment has changed whether the call is made; choose its old or its new conditions")
@@ -157,6 +158,17 @@ func (a *Aggregate) CanTestConditions(s *Saga, t *Step, rules *Rules) bool {
 // claimed. Otherwise, the step has parked or ended.
 func (a *Aggregate) FollowConditions(env Env, id ID, dest string, h ConditionHistory) (mayClaim bool) {
 	s, t := a.findStep(id, dest, Do)
+	if !t.InDoubt() && a.mustNotFollowNewConditions(h) {
+		if !t.SentByOperator {
+			t.release()
+			t.Failure = Failure{}
+			t.park(ReasonOtherDestinations, "the new conditions were chosen, but were written for other destinations than this order has")
+			a.advance(env)
+			return false
+		}
+		h = h.keepingOldConditions()
+	}
+
 	own := h.versionsOf(dest)
 	latest := own[len(own)-1]
 	hasOnlyNotices := h.hasOnlyNotices()

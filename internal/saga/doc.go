@@ -76,6 +76,7 @@
 //
 //	Changed          A deployment changes whether a        Step.ConditionVersion        conditions.go
 //	conditions       waiting call is made.                                              conditions_forecast.go
+//	                                                                                    conditions_mismatch.go
 //
 //	Pending results  OutcomePending: the result comes      Step.Abort                   pending.go
 //	                 later, by a poll or a callback.       Saga.TimedOut                deliver.go

@@ -14,6 +14,10 @@ import "slices"
 // operator who compensates it again has the last word. If one of its calls has been undone, the saga
 // can never be complete, so it is compensated again once its parked calls are settled.
 //
+// Two kinds of call are not owed yet, and are dropped. A create's own calls are the order itself, so
+// asking about them would stop every declined order. And an event that is rejected alone is refused
+// as a whole, like an edit whose new card is declined.
+//
 // For an owed call that has been made, see repaid_undo.go.
 
 // isOwed reports whether t is an owed call.

@@ -21,11 +21,11 @@ func (a *Aggregate) handleFalseCondition(s *Saga, t *Step, reason string) {
 // cases:
 //
 //   - An operator has retried it after a rejection, so it may be a debt.
-//   - An operator has retried it after its create was undone, and its condition reads other calls.
+//   - An operator has retried it after an earlier event was undone, and its condition reads calls.
 //     For example, that an authorization is gone says nothing about a fee.
 //   - A redo has undone it. For example, a charge is refunded after its file was switched off.
 func (s *Saga) mayBeOwed(t *Step) bool {
-	mayReadUndoneCall := s.OutlivesCreate && len(t.Rules.ConditionsRead) > 0
+	mayReadUndoneCall := (s.OutlivesCreate || len(t.Rules.AfterUnread) > 0) && len(t.Rules.ConditionsRead) > 0
 	mayBeDebt := t.SentByOperator && s.State == Running && (t.Since > 0 || mayReadUndoneCall)
 	wasUndoneForRedo := s.State == Completed && s.Step(t.Dest, Undo) != nil
 	return (mayBeDebt || wasUndoneForRedo) && s.SkipGivesUp(t)

@@ -58,6 +58,7 @@ type deploymentWorld struct {
 
 func newDeploymentWorld(b *deploymentBounds) *deploymentWorld {
 	w := &deploymentWorld{b: b, agg: &saga.Aggregate{}, now: early, choices: []saga.ConditionChoice{""}}
+	w.agg.Policy.Subscribers = map[string][]string{"Event": {"A", "B", stockDest}}
 	plan := []saga.Planned{{Dest: stockDest, SpecVersion: 1, Rules: &saga.Rules{Idempotency: saga.SameResponse, MaxAttempts: noLimit}}}
 	for _, name := range b.providers {
 		p := saga.Planned{Dest: name, SpecVersion: 1, Rules: &b.rules}
@@ -221,7 +222,8 @@ func (w *deploymentWorld) checkVerdict(t *testing.T, step *saga.Step, verdict sa
 	if !slices.Contains(w.choices, saga.NewConditions) {
 		require.Equal(t, w.b.files[0][step.Dest], verdict, "the fate of %s has changed without a choice: %s", step.Dest, w)
 	}
-	if !slices.Contains(w.choices, saga.OldConditions) && latest != saga.VerdictUnknown {
+	lacksProvider := len(w.b.providers) == 1
+	if !slices.Contains(w.choices, saga.OldConditions) && !lacksProvider && latest != saga.VerdictUnknown {
 		require.Equal(t, latest, verdict, "%s ignores the latest conditions without a choice: %s", step.Dest, w)
 	}
 }
@@ -231,7 +233,8 @@ func (w *deploymentWorld) check(t *testing.T) {
 	s := w.order()
 	require.False(t, s.LacksCall(), "a call was given up: %s", w)
 	keptItsConditions := !slices.Contains(w.choices, saga.NewConditions) && !w.b.rules.IsNotice()
-	if keptItsConditions && s.State == saga.Completed {
+	lacksProvider := len(w.b.providers) == 1
+	if (keptItsConditions || lacksProvider) && s.State == saga.Completed {
 		require.Len(t, w.charged, 1, "%s", w)
 	}
 	if s.State == saga.Compensated {
@@ -289,7 +292,7 @@ func exploreDeployments(t *testing.T, b deploymentBounds) (endings []string) {
 }
 
 // Unless an operator chooses new conditions, an order is charged exactly once, whatever is deployed
-// while it waits.
+// while it waits. One that lacks a provider is charged once even then.
 func TestT2_DeploymentsKeepWaitingCalls(t *testing.T) {
 	t.Parallel()
 	both := []string{"A", "B"}

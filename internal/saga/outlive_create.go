@@ -276,21 +276,21 @@ func (s *Saga) ArrivedTooLate() bool {
 	return slices.ContainsFunc(s.Steps, func(t *Step) bool { return t.State == Abandoned && t.Code == ReasonCreateCompensated })
 }
 
-// An OwedCall is a parked call of an event that has outlived its create, whose basis has not been
+// A StrandedCall is a parked call of an event that has outlived its create, whose basis has not been
 // undone yet.
 //
 // For example, a cancel crosses the parcel, and the carrier refuses to void the label. The capture
 // is owed, and its authorization is still in effect, but only until the void is resolved. Ebb
 // cannot send the capture, so this is an operator's last chance to collect the payment.
-type OwedCall struct {
+type StrandedCall struct {
 	// Call is the parked step, and Basis is the success of an earlier event that it depends on.
 	Call, Basis *Step
 }
 
-// OwedCalls returns the aggregate's owed calls, in the order of their events. All sagas must be
+// StrandedCalls returns the aggregate's stranded calls, in the order of their events. All sagas must be
 // loaded.
-func (a *Aggregate) OwedCalls() []OwedCall {
-	var owed []OwedCall
+func (a *Aggregate) StrandedCalls() []StrandedCall {
+	var stranded []StrandedCall
 	for _, s := range a.Sagas {
 		for _, t := range s.Steps {
 			if !t.isParkedWithoutCreate() {
@@ -303,10 +303,10 @@ func (a *Aggregate) OwedCalls() []OwedCall {
 				}
 				undo := earlier.undoOf(basis)
 				if undo == nil || undo.State == Waiting || undo.State == Parked && !undo.InDoubt() {
-					owed = append(owed, OwedCall{Call: t, Basis: basis})
+					stranded = append(stranded, StrandedCall{Call: t, Basis: basis})
 				}
 			}
 		}
 	}
-	return owed
+	return stranded
 }

@@ -63,6 +63,9 @@ const (
 	// ReasonConditionChanged marks a step that is parked because a deployment has changed whether its
 	// call is made. CodeArg holds a [ConditionQuestion].
 	ReasonConditionChanged ReasonCode = "condition_changed"
+	// ReasonOtherDestinations marks a step that is parked because an operator has chosen new
+	// conditions, which its aggregate must not follow; see [Mismatch].
+	ReasonOtherDestinations ReasonCode = "other_destinations"
 	// ReasonUnsafeToResend marks a step that is parked in doubt because its destination is not
 	// idempotent.
 	ReasonUnsafeToResend ReasonCode = "unsafe_to_resend"
@@ -170,7 +173,7 @@ func (c ReasonCode) ParksWholeEvent() bool {
 // filter leaves it out unless the filter names the code.
 func (c ReasonCode) NeedsApproval() bool {
 	switch c {
-	case ReasonCanceledFirst, ReasonConditionFalse, ReasonMayBeRepaid:
+	case ReasonCanceledFirst, ReasonConditionFalse, ReasonMayBeRepaid, ReasonOtherDestinations:
 		return true
 	}
 	return c.ParksWholeEvent() || c.LacksBasis() || c.ConcernsRepeatedCall()
@@ -204,6 +207,7 @@ var ReasonCodes = []ReasonCode{
 	ReasonHandlerPanicked, ReasonHandlerTimeout, ReasonAbortFailed, ReasonAddressChanged,
 	ReasonLaterCalls, ReasonWrittenDuringRedo, ReasonConditionChanged, ReasonMissingValue, ReasonAfterPartialUndo,
 	ReasonResponseTooLarge, ReasonRuleTooCostly, ReasonOutOfFiles, ReasonProxyFailed, ReasonProxiedStatus, ReasonMayBeRepaid,
+	ReasonOtherDestinations,
 }
 
 // Failure is what an attempt got instead of a success. It outlasts the step's Code, which says what

@@ -54,6 +54,7 @@ var parkings = map[saga.ReasonCode]parking{
 	saga.ReasonConditionFalse:    question,
 	saga.ReasonLaterCalls:        question,
 	saga.ReasonWrittenDuringRedo: question,
+	saga.ReasonOtherDestinations: question,
 	saga.ReasonMayBeRepaid:       question,
 	saga.ReasonConditionChanged:  question.also("skip", "manual"), // its question is about the files
 

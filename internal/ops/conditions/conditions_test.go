@@ -168,10 +168,23 @@ func TestChoice_ReleasesMoreOrdersThanOneBatch(t *testing.T) {
 	requireParked(0)
 }
 
-func TestNewConditions_SkipAndGiveNothingUp(t *testing.T) {
+func TestNewConditions_StopAnOrderThatLacksTheAddedProvider(t *testing.T) {
 	s := afterSplit(t)
+	s.choose("first", 2, saga.NewConditions) // as if Ebb had read the order only afterward
 	s.expect("stock", wording.NeedsAction)
-	s.choose("second", 1, saga.NewConditions) // any file names its deployment
+	require.Equal(t, "New conditions do not fit", s.why().Headline.Title)
+
+	require.NoError(t, s.retry("first"))
+	s.expect("first", wording.Completed)
+}
+
+func TestNewConditions_SkipAndGiveNothingUp(t *testing.T) {
+	s := newShop(t, providers("first", "true", "second", inEuros))
+	s.place("1", "USD")
+	s.Apply(providers("first", inEuros, "second", "!("+inDollars+")"))
+	s.resumeStock()
+	s.expect("stock", wording.NeedsAction)
+	s.choose("second", 2, saga.NewConditions) // any file names its deployment
 	s.expect("", wording.Completed)
 	require.Equal(t, saga.ReasonSkippedByCondition, s.step("first").Code)
 }

@@ -7,7 +7,6 @@ import (
 	"strings"
 
 	"github.com/ebbline/ebb/internal/destinations/endpoint"
-	"github.com/ebbline/ebb/internal/ops/explain"
 	"github.com/ebbline/ebb/internal/saga"
 	"github.com/ebbline/ebb/internal/store/sagastore"
 )
@@ -87,15 +86,10 @@ func Words(f saga.CallForecast) string {
 
 // Forecast returns the orders whose calls the choice for d decides.
 func Forecast(ctx context.Context, store *sagastore.Store, d Deployment) ([]Order, error) {
-	versions, err := store.Definitions.Versions(ctx)
-	if err != nil {
-		return nil, err
-	}
 	keys, err := waitingAggregates(ctx, store, d)
 	if err != nil {
 		return nil, err
 	}
-	subscribers := explain.SubscribersOf(versions)
 	orders := []Order{}
 	for chunk := range slices.Chunk(keys, aggregatesPerSnapshot) {
 		tested, err := store.Views.TestConditions(ctx, chunk, endpoint.TestConditions)
@@ -103,8 +97,8 @@ func Forecast(ctx context.Context, store *sagastore.Store, d Deployment) ([]Orde
 			return nil, err
 		}
 		for _, a := range tested {
-			if calls := d.forecastCalls(a.Calls); len(calls) > 0 {
-				orders = append(orders, Order{a.Type, a.Key, calls, subscribers.MismatchOf(a.Aggregate)})
+			if calls := d.forecastCalls(a); len(calls) > 0 {
+				orders = append(orders, Order{a.Type, a.Key, calls, a.Mismatch()})
 			}
 		}
 	}
@@ -134,36 +128,29 @@ func waitingAggregates(ctx context.Context, store *sagastore.Store, d Deployment
 	return keys, nil
 }
 
-// forecastCalls returns the calls of one aggregate that the choice decides, and then those that follow them.
-func (d Deployment) forecastCalls(tested []sagastore.TestedCall) []Call {
-	var decided, others []sagastore.TestedCall
-	for _, c := range tested {
-		if d.decides(c) {
-			decided = append(decided, c)
-		} else {
-			others = append(others, c)
-		}
-	}
+// forecastCalls returns the calls of one aggregate that the choice decides, or may once their conditions can be tested.
+// The calls that follow those come last.
+func (d Deployment) forecastCalls(a sagastore.TestedAggregate) []Call {
 	var calls []Call
-	for _, c := range decided {
-		calls = append(calls, d.describe(c, turnOf(c.Step)))
+	var decided, others []sagastore.TestedCall
+	for _, c := range a.Calls {
+		if !c.Step.IsNotice() && slices.ContainsFunc(c.History.Versions[1:], d.includes) {
+			call := d.describe(a, c, turnOf(c.Step))
+			if call.New == saga.ForecastUnknown || call.New != call.Old {
+				calls = append(calls, call)
+				decided = append(decided, c)
+				continue
+			}
+		}
+		others = append(others, c)
 	}
 	for _, c := range others {
 		follows := func(earlier sagastore.TestedCall) bool { return c.Saga.Follows(c.Step, earlier.Saga, earlier.Step) }
 		if slices.ContainsFunc(decided, follows) {
-			calls = append(calls, d.describe(c, Follows))
+			calls = append(calls, d.describe(a, c, Follows))
 		}
 	}
 	return calls
-}
-
-// decides reports whether the choice makes a difference to a call, or may once its conditions can be tested.
-func (d Deployment) decides(c sagastore.TestedCall) bool {
-	if c.Step.IsNotice() || !slices.ContainsFunc(c.History.Versions[1:], d.includes) {
-		return false
-	}
-	underNew := d.forecast(c, saga.NewConditions)
-	return underNew == saga.ForecastUnknown || underNew != d.forecast(c, saga.OldConditions)
 }
 
 // includes reports whether v is one of the deployment's changes.
@@ -171,20 +158,19 @@ func (d Deployment) includes(v saga.TestedVersion) bool {
 	return slices.ContainsFunc(d.Changes, func(c Change) bool { return c.Destination == v.Dest && c.Version == v.Version })
 }
 
-// forecast returns what becomes of a call under a choice.
-func (d Deployment) forecast(c sagastore.TestedCall, choice saga.ConditionChoice) saga.CallForecast {
-	history := c.History
-	history.Versions = slices.Clone(history.Versions)
-	for i, v := range history.Versions {
-		if d.includes(v) {
-			history.Versions[i].Choice = choice
+// describe returns what becomes of a call under each choice.
+func (d Deployment) describe(a sagastore.TestedAggregate, c sagastore.TestedCall, turn Turn) Call {
+	forecast := func(choice saga.ConditionChoice) saga.CallForecast {
+		history := c.History
+		history.Versions = slices.Clone(history.Versions)
+		for i, v := range history.Versions {
+			if d.includes(v) {
+				history.Versions[i].Choice = choice
+			}
 		}
+		return a.Forecast(a.Env, c.Saga.ID, c.Step.Dest, history)
 	}
-	return history.Forecast(c.Step.Dest)
-}
-
-func (d Deployment) describe(c sagastore.TestedCall, turn Turn) Call {
-	return Call{c.Saga.ID.String(), c.Step.Dest, d.forecast(c, saga.OldConditions), d.forecast(c, saga.NewConditions), turn}
+	return Call{c.Saga.ID.String(), c.Step.Dest, forecast(saga.OldConditions), forecast(saga.NewConditions), turn}
 }
 
 func turnOf(t *saga.Step) Turn {

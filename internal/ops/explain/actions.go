@@ -115,6 +115,9 @@ func isProbablyNew(a *saga.Aggregate, s *saga.Saga, t *saga.Step) bool {
 	return !slices.ContainsFunc(a.Sagas, func(other *saga.Saga) bool { return other.Version < s.Version && other.EventType == s.EventType })
 }
 
+// retriedUnderOtherTitle lists further codes for which the title of a retry does not end with the call's noun.
+var retriedUnderOtherTitle = []saga.ReasonCode{saga.ReasonWrittenDuringRedo, saga.ReasonMayBeRepaid, saga.ReasonOtherDestinations}
+
 // stepActions returns the actions that a step allows, most useful first.
 func stepActions(a *saga.Aggregate, env saga.Env, s *saga.Saga, t *saga.Step, labels wording.Labels) []AvailableAction {
 	if t.AsksIfStillNeeded() && t.Conflict != saga.ConflictOpen {
@@ -140,7 +143,7 @@ func stepActions(a *saga.Aggregate, env saga.Env, s *saga.Saga, t *saga.Step, la
 		err = nil
 	}
 	add(Retry, retryCommand(a, s, t), err)
-	if err == nil && !t.Pending() && !t.Code.LacksBasis() && t.Code != saga.ReasonWrittenDuringRedo && t.Code != saga.ReasonMayBeRepaid {
+	if err == nil && !t.Pending() && !t.Code.LacksBasis() && !slices.Contains(retriedUnderOtherTitle, t.Code) {
 		out[0].Resends = words.noun()
 	}
 	if t.Dir == saga.Undo && t.State == saga.Parked {

@@ -94,7 +94,7 @@ func (x *explainer) parkedAdvice(t sagastore.StepView) suggest.Fix {
 	if t.Code == saga.ReasonMayBeRepaid && !t.InDoubt() && x.allows(t, Retry) && x.allows(t, Manual) {
 		return x.mayBeRepaidAdvice(t)
 	}
-	if slices.ContainsFunc(x.owedCalls, func(owed saga.OwedCall) bool { return owed.Call == t.Step }) {
+	if slices.ContainsFunc(x.strandedCalls, func(c saga.StrandedCall) bool { return c.Call == t.Step }) {
 		return x.evidence().WithNote("if the " + x.callNoun(t) + " is owed, first make it at the provider yourself; " +
 			"then settle the steps that block it, and record it as manual")
 	}
@@ -108,10 +108,10 @@ func (x *explainer) parkedAdvice(t sagastore.StepView) suggest.Fix {
 	}
 	answers = append(answers, x.pendingDependencyAnswers(t)...)
 	choice := suggest.Ask(x.question(t), answers[0], answers[1], answers[2:]...)
-	if x.protectsOwedCall() && x.allows(t, StopUndo) {
+	if x.protectsStrandedCall() && x.allows(t, StopUndo) {
 		return x.evidence().WithChoice(choice).AddNote("first collect what is owed, because Ebb undoes the rest unless you stop undoing")
 	}
-	if x.protectsOwedCall() {
+	if x.protectsStrandedCall() {
 		return x.evidence().WithChoice(choice).AddNote("first collect what is owed, because any answer lets Ebb undo the rest")
 	}
 	if x.leadsWithRetry(t) {
@@ -127,9 +127,9 @@ func (x *explainer) parkedAdvice(t sagastore.StepView) suggest.Fix {
 	return x.evidence().WithChoice(choice)
 }
 
-// protectsOwedCall reports whether only the saga's blocked compensation keeps the basis of a [saga.OwedCall] in effect.
-func (x *explainer) protectsOwedCall() bool {
-	return x.saga.State.BeingCompensated() && len(x.owedCalls) > 0
+// protectsStrandedCall reports whether only the saga's blocked compensation keeps the basis of a [saga.StrandedCall] in effect.
+func (x *explainer) protectsStrandedCall() bool {
+	return x.saga.State.BeingCompensated() && len(x.strandedCalls) > 0
 }
 
 // givenUpAdvice returns the advice for a call that its saga lacks.
@@ -275,6 +275,8 @@ func (x *explainer) retryCondition(t sagastore.StepView) string {
 		return "you have corrected the file, or the earlier step has succeeded since"
 	case t.Code == saga.ReasonInvalidDelay:
 		return "you have corrected `delay` in the file"
+	case t.Code == saga.ReasonOtherDestinations:
+		return "the old conditions should decide it, or you have replayed the event to the added destinations"
 	case t.Code == saga.ReasonConditionFalse:
 		return "you have corrected the condition in the file"
 	case x.leadsWithRetry(t):
@@ -316,7 +318,7 @@ func (x *explainer) wholeEventAdvice(t sagastore.StepView) suggest.Fix {
 // retriesGroup reports whether the advice for all steps that are parked for the same reason as t leads with their retry.
 func (x *explainer) retriesGroup(t sagastore.StepView) bool {
 	isHarmless := x.leadsWithRetry(t) || t.Code == saga.ReasonMissingResponse // a retry that still lacks the response sends nothing
-	return isHarmless && !x.protectsOwedCall() && t.Next.Choice.Index(x.command(t, Retry)) >= 0
+	return isHarmless && !x.protectsStrandedCall() && t.Next.Choice.Index(x.command(t, Retry)) >= 0
 }
 
 // groupAdvice is like parkedAdvice, for all steps that are parked for the same reason as t, whose Next must be set.

@@ -233,7 +233,7 @@ func TestAdvice_CollectsBeforeTheAuthorizationIsReleased(t *testing.T) {
 	// The operator collects, so the provider refuses the release.
 	require.NoError(t, a.SkipStep(testEnv, createID, "label", saga.Undo, "the parcel has left"))
 	call("pay", saga.Undo, saga.OutcomeRejected)
-	require.Len(t, a.OwedCalls(), 1, "Ebb cannot know why the release was refused")
+	require.Len(t, a.StrandedCalls(), 1, "Ebb cannot know why the release was refused")
 	require.NoError(t, a.SkipStep(testEnv, createID, "pay", saga.Undo, "captured"))
 	require.NoError(t, a.ResolveManually(testEnv, shipped, "capture", saga.Do, saga.UndoPinned, "dashboard"))
 	require.Equal(t, wording.PartlyUndone, a.Status(testEnv))

@@ -40,7 +40,7 @@ func (x *explainer) conditionsAdvice(t sagastore.StepView, q saga.ConditionQuest
 	choice.Question = x.describeOtherCalls(t) + " " + choice.Question
 	choice.Answers[0] = choice.Answers[0].WithNote(underOld)
 	choice.Answers[1] = choice.Answers[1].WithNote(underNew)
-	if mismatch := x.Words.Subscribers.MismatchOf(x.saga.Aggregate); !mismatch.IsZero() {
+	if mismatch := x.saga.Aggregate.Mismatch(); !mismatch.IsZero() {
 		refusal := "Ebb refuses that for now, because the " + x.noun() + " " + DescribeMismatch(mismatch)
 		choice.Answers[1] = suggest.ShowConditions(q.Dest, q.Version).If(choice.Answers[1].If).WithNote(refusal)
 	}
@@ -97,28 +97,12 @@ func describeFate(t *saga.Step) string {
 	return "not sent yet"
 }
 
-// Subscribers holds the sorted names of the destinations that now receive each type of event, except for notices.
-type Subscribers map[SourceEvent][]string
-
-// SubscribersOf returns the Subscribers of all registered versions, which must be sorted by name and version.
-func SubscribersOf(versions []*sagastore.Version) Subscribers {
-	subscribers := Subscribers{}
-	latest := sagastore.Latest(versions)
-	for _, v := range versions {
-		if v != latest[v.Name] || v.Removed || v.Rules.IsNotice() {
-			continue
-		}
-		for _, eventType := range v.EventTypes {
-			event := SourceEvent{Source: v.Aggregate, EventType: eventType}
-			subscribers[event] = append(subscribers[event], v.Name)
-		}
+// otherDestinationsHeadline describes a step that has parked with saga.ReasonOtherDestinations.
+func otherDestinationsHeadline(t *saga.Step) wording.Headline {
+	return wording.Headline{
+		Title:  "New conditions do not fit",
+		Detail: "Ebb has not decided the call to " + t.Dest + ", because new events have other destinations than this one",
 	}
-	return subscribers
-}
-
-// MismatchOf compares the destinations of an aggregate with s.
-func (s Subscribers) MismatchOf(a *saga.Aggregate) saga.Mismatch {
-	return a.MismatchWith(func(eventType string) []string { return s[SourceEvent{a.Type, eventType}] })
 }
 
 // DescribeMismatch says why an order cannot follow the new conditions. The order is the subject that precedes it.

@@ -38,7 +38,7 @@ func (around Surroundings) Annotate(sagas []sagastore.SagaView) {
 		x := explainer{Surroundings: around, saga: v}
 		if NeedsAttention(v) || v.LacksCall() || slices.ContainsFunc(v.Steps, hasResultToRecord) {
 			x.actions = AllowedActions(v, around.Words.Labels, around.StoredActions[v.ID])
-			x.owedCalls = v.Aggregate.OwedCalls()
+			x.strandedCalls = v.Aggregate.StrandedCalls()
 		}
 		for j := range v.Steps {
 			x.annotateStep(&v.Steps[j])
@@ -53,8 +53,8 @@ type explainer struct {
 	saga sagastore.SagaView
 
 	// These are set only if an operator has something to decide or record.
-	actions   []AvailableAction
-	owedCalls []saga.OwedCall
+	actions       []AvailableAction
+	strandedCalls []saga.StrandedCall
 }
 
 // annotateSaga sets the headline and the suggested command of a saga whose steps are annotated.

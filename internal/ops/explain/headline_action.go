@@ -152,6 +152,9 @@ func (w stepWords) retry() (title, description string) {
 	case t.Code == saga.ReasonDependencyGivenUp:
 		return "Send the " + w.noun() + " anyway",
 			"Ebb sends it although the call to " + t.CodeArg + " was given up. It stops again if it needs that call's response."
+	case t.Code == saga.ReasonOtherDestinations:
+		return "Use the old conditions", "Ebb makes or skips the " + w.noun() + " as if the conditions had not changed. " +
+			"If you have since replayed the event to the added destinations, the new conditions apply."
 	case t.Code == saga.ReasonMayBeRepaid:
 		return "Send the " + w.noun() + " in full",
 			"First check that " + namedDestinations(t) + " has not paid back a part of it. Ebb deducts nothing."

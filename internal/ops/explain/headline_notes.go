@@ -32,7 +32,7 @@ func Notes(sagas ...sagastore.SagaView) []string {
 		notes = append(notes, "A cancel is waiting")
 	}
 	notes = append(notes, undosBesideNotes(v.Aggregate)...)
-	for _, owed := range v.Aggregate.OwedCalls() {
+	for _, owed := range v.Aggregate.StrandedCalls() {
 		notes = append(notes, "Ebb undoes "+owed.Basis.Dest+" as soon as nothing blocks that. If the call to "+owed.Call.Dest+
 			" is owed and has not been made, first make it at the provider yourself")
 	}

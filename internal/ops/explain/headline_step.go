@@ -210,6 +210,8 @@ func (f stepFacts) obstacle(code saga.ReasonCode) wording.Headline {
 		return say(f.title("depends on a given-up call"), name+" runs after "+f.CodeArg+", which an operator gave up on")
 	case saga.ReasonConditionFalse:
 		return say(f.title("may still be owed"), falseConditionDetail(f.Step))
+	case saga.ReasonOtherDestinations:
+		return otherDestinationsHeadline(f.Step)
 	case saga.ReasonMayBeRepaid:
 		return mayBeRepaidHeadline(f.Step)
 	case saga.ReasonLaterCalls:

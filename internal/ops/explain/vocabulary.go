@@ -16,11 +16,7 @@ type Vocabulary struct {
 	// RedactsSince is each destination's latest version that redacts more than the one before. The API
 	// error of a step with an earlier version may have been stored without those rules.
 	RedactsSince map[string]int
-	Subscribers  Subscribers
 }
-
-// SourceEvent is a type of event of one source.
-type SourceEvent struct{ Source, EventType string }
 
 // Mask returns the failure of a step with the given destination version as users may see it. It is the
 // counterpart of failureNameSQL in package inspect.

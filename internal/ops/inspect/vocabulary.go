@@ -25,7 +25,6 @@ func loadVocabulary(ctx context.Context, versions Versions) (explain.Vocabulary,
 		return explain.Vocabulary{}, err
 	}
 	words := explain.Vocabulary{Labels: map[string]wording.Labels{}, RedactsSince: map[string]int{}}
-	words.Subscribers = explain.SubscribersOf(list)
 	// redacted holds the header names and body paths of each destination's previous version.
 	redacted := map[string][]string{}
 	for _, v := range list { // in ascending order

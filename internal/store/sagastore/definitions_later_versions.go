@@ -1,6 +1,7 @@
 package sagastore
 
 import (
+	"regexp"
 	"slices"
 )
 
@@ -26,12 +27,27 @@ func applyLaterVersions(byName map[string][]*Version) {
 			if file != nil && file.Rules.Pivot && file.sharesEventType(v) {
 				v.Rules.PivotInLatest = true
 			}
-			if file != nil && v.Rules.IsOwed() && v.Rules.AfterUnread == nil {
-				isNew := func(name string) bool { return !slices.Contains(v.Rules.After, name) }
-				v.Rules.AfterUnread = slices.DeleteFunc(slices.Clone(file.Rules.AfterUnread), isNew)
+			if v != last && v.Rules.IsOwed() && v.Rules.AfterUnread == nil {
+				v.Rules.AfterUnread = v.unreadOfRelease03(file)
 			}
 		}
 	}
+}
+
+// unreadOfRelease03 returns Rules.AfterUnread for a version that may predate that field. The first deployment after the
+// upgrade registers the same file again with it. For any other version, this package cannot parse the file, so it lists the
+// destinations that no expression can read, because the text never names them after "from".
+func (v *Version) unreadOfRelease03(latest *Version) []string {
+	if latest != nil && latest.Hash == v.Hash && latest.Rules.AfterUnread != nil {
+		return latest.Rules.AfterUnread
+	}
+	var unread []string
+	for _, name := range v.Rules.After {
+		if !regexp.MustCompile(`from\W{1,4}` + regexp.QuoteMeta(name) + `\b`).Match(v.Source) {
+			unread = append(unread, name)
+		}
+	}
+	return unread
 }
 
 // renamedVersions returns the versions of a former name that successor continues. If both names are

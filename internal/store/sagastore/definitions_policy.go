@@ -14,10 +14,10 @@ func destinationPolicies(byName map[string][]*Version) map[string]saga.Policy {
 		last := versions[len(versions)-1]
 		policy := policies[last.Aggregate]
 		switch {
-		case last.Removed && !isRenamed(byName, last):
+		case !last.Removed:
+			addActiveDestination(&policy, last)
+		case !isRenamed(byName, last):
 			policy.RemovedDestinations = append(policy.RemovedDestinations, name)
-		case !last.Removed && last.Rules.PivotEvent:
-			policy.PivotEvents = append(policy.PivotEvents, last.EventTypes...)
 		}
 		for _, v := range versions {
 			policy.UnreadDependencies = append(policy.UnreadDependencies, v.Rules.AfterUnread...)
@@ -27,6 +27,21 @@ func destinationPolicies(byName map[string][]*Version) map[string]saga.Policy {
 		policies[last.Aggregate] = policy
 	}
 	return policies
+}
+
+func addActiveDestination(policy *saga.Policy, v *Version) {
+	if v.Rules.PivotEvent {
+		policy.PivotEvents = append(policy.PivotEvents, v.EventTypes...)
+	}
+	if v.Rules.IsNotice() {
+		return
+	}
+	if policy.Subscribers == nil {
+		policy.Subscribers = map[string][]string{}
+	}
+	for _, eventType := range v.EventTypes {
+		policy.Subscribers[eventType] = append(policy.Subscribers[eventType], v.Name)
+	}
 }
 
 // isRenamed reports whether an active destination continues the one that a version removes.

@@ -81,7 +81,7 @@ func TestRepaidUndo_AsksAboutACreditThatIsNotLoaded(t *testing.T) {
 		b := setupPaidOrder(t, made)
 		b.read("credit", orderEvent(3, "OrderReturned"))
 		b.do("credit", succeededWithoutUndo)
-		b.applyVersions(dest("stock"), dest("pay").on("OrderCharged"), owedCredit("pay"))
+		b.applyVersions(dest("stock"), dest("pay").on("OrderCharged")) // the credit's destination is removed
 
 		b.cancelBelow("o-1", 4)
 		b.compensate()

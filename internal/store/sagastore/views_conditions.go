@@ -60,6 +60,7 @@ type TestedCall struct {
 // TestedAggregate is a snapshot of a whole aggregate, with its calls for which saga.Saga.AwaitsConditions is true.
 type TestedAggregate struct {
 	*saga.Aggregate
+	Env   saga.Env
 	Calls []TestedCall
 }
 
@@ -83,7 +84,7 @@ func (vs *Views) TestConditions(ctx context.Context, keys []Key, test TestCondit
 			if err != nil {
 				return err
 			}
-			tested = append(tested, TestedAggregate{u.aggs[k].agg, calls})
+			tested = append(tested, TestedAggregate{u.aggs[k].agg, u.detachedEnv(), calls})
 		}
 		return nil
 	})
