@@ -10,7 +10,6 @@ import (
 	"github.com/ebbline/ebb/cmd/internal/cmderr"
 	"github.com/ebbline/ebb/internal/ops/bulk"
 	"github.com/ebbline/ebb/internal/ops/conditions"
-	"github.com/ebbline/ebb/internal/ops/explain"
 	"github.com/ebbline/ebb/internal/ops/inspect"
 	"github.com/ebbline/ebb/internal/saga"
 	"github.com/ebbline/ebb/internal/wording"
@@ -86,7 +85,9 @@ func (c *destinationConditionsCmd) Run(e *env) error {
 }
 
 // approve shows the plan of a choice and asks for confirmation, unless this is a dry run. It returns the plan's ID.
-func (c *destinationConditionsCmd) approve(e *env, cfg inspect.StatusConfig, d conditions.Deployment, choice saga.ConditionChoice) (string, error) {
+func (c *destinationConditionsCmd) approve(
+	e *env, cfg inspect.StatusConfig, d conditions.Deployment, choice saga.ConditionChoice,
+) (string, error) {
 	plan, err := bulk.PreviewConditions(e.ctx, cfg, d)
 	if err != nil {
 		return "", err
@@ -94,8 +95,9 @@ func (c *destinationConditionsCmd) approve(e *env, cfg inspect.StatusConfig, d c
 	if err := plan.Check(choice); err != nil {
 		return "", errors.Join(printOne(e, plan, printConditionsPlan), err)
 	}
+	summary := "Use the " + c.Use + " conditions for the calls that were waiting"
 	shown := preview{
-		Header:   bulk.Header{ID: plan.ID, Action: bulk.ChooseConditions, Summary: "Use the " + c.Use + " conditions for the calls that were waiting"},
+		Header:   bulk.Header{ID: plan.ID, Action: bulk.ChooseConditions, Summary: summary},
 		document: plan,
 		print: func(w io.Writer) {
 			printConditionsPlan(w, plan)
@@ -155,10 +157,11 @@ func printConditionsPlan(w io.Writer, plan bulk.ConditionsPlan) {
 	fmt.Fprintln(w)
 	for _, o := range plan.Orders[:min(len(plan.Orders), maxForecastOrders)] {
 		fmt.Fprintf(w, "%s %s\n", o.Aggregate, escape(o.AggregateID))
-		fmt.Fprintf(w, "  old  %s\n", o.Under(saga.OldConditions))
-		fmt.Fprintf(w, "  new  %s\n", o.Under(saga.NewConditions))
-		if !o.Mismatch.IsZero() {
-			fmt.Fprintf(w, "       refused: it %s\n", explain.DescribeMismatch(o.Mismatch))
+		for _, choice := range []saga.ConditionChoice{saga.OldConditions, saga.NewConditions} {
+			fmt.Fprintf(w, "  %s  %s\n", choice, o.Under(choice))
+			if objection := o.Objection(choice); objection != "" {
+				fmt.Fprintf(w, "       refused: it %s\n", objection)
+			}
 		}
 	}
 	if more := len(plan.Orders) - maxForecastOrders; more > 0 {
@@ -171,12 +174,11 @@ func printConditionsPlan(w io.Writer, plan bulk.ConditionsPlan) {
 
 func printConditionsQuestion(w io.Writer, plan bulk.ConditionsPlan) {
 	printConditionsPlan(w, plan)
-	switch {
-	case plan.Choice != nil:
-	case plan.Refusal != nil:
-		fmt.Fprintf(w, "The new conditions are refused: %s.\n", escape(plan.Refusal.Reason))
-		printFix(w, "", suggest.Fix{Choice: plan.Refusal.WayOut})
-	default:
+	for _, r := range plan.Refusals {
+		fmt.Fprintf(w, "The %s conditions are refused: %s.\n", r.Conditions, escape(r.Reason))
+		printFix(w, "", suggest.Fix{Choice: r.WayOut})
+	}
+	if plan.Choice == nil && len(plan.Refusals) == 0 {
 		printFix(w, "", suggest.Fix{Choice: plan.Question()})
 	}
 }

@@ -42,18 +42,22 @@ func (v conditionsView) Totals() []forecastTotal {
 }
 
 // forecastOrder is a row of the page's orders.
-type forecastOrder struct{ Aggregate, AggregateID, Old, New, Refusal string }
+type forecastOrder struct{ Aggregate, AggregateID, Old, New, AgainstOld, AgainstNew string }
 
 // Listed returns the first orders.
 func (v conditionsView) Listed() []forecastOrder {
 	var rows []forecastOrder
 	for _, o := range v.Orders[:len(v.Orders)-v.Unlisted()] {
 		rows = append(rows, forecastOrder{
-			o.Aggregate, o.AggregateID, o.Under(saga.OldConditions), o.Under(saga.NewConditions), explain.DescribeMismatch(o.Mismatch),
+			o.Aggregate, o.AggregateID, o.Under(saga.OldConditions), o.Under(saga.NewConditions),
+			o.Objection(saga.OldConditions), o.Objection(saga.NewConditions),
 		})
 	}
 	return rows
 }
+
+// Refuses reports whether the plan does not allow a choice.
+func (v conditionsView) Refuses(choice saga.ConditionChoice) bool { return v.Check(choice) != nil }
 
 // Unlisted counts the orders that Listed omits.
 func (v conditionsView) Unlisted() int { return max(0, len(v.Orders)-maxForecastOrders) }

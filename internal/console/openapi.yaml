@@ -513,7 +513,7 @@ paths:
     post:
       tags: [destinations]
       summary: Choose the conditions for the calls that were waiting during a deployment
-      description: The choice also covers the calls whose turn comes later. Repeating it does nothing, and the opposite choice is refused. So are the new conditions while the preview has a refusal.
+      description: The choice also covers the calls whose turn comes later. Repeating it does nothing, and the opposite choice is refused. So is one that the preview lists under `refusals`.
       x-role: admin
       parameters: [{ $ref: "#/components/parameters/Name" }, { name: version, in: path, required: true, schema: { type: integer, minimum: 1 } }]
       requestBody:
@@ -993,6 +993,7 @@ components:
               aggregateId: { type: string }
               lacking: { type: array, items: { type: string }, description: Today's destinations at which it has no step }
               dropped: { type: array, items: { type: string }, description: Its destinations that no longer receive its events }
+              joined: { type: array, items: { type: string }, description: The added destinations at which it already has calls }
               calls:
                 type: array
                 items:
@@ -1004,11 +1005,13 @@ components:
                     old: { enum: [send, skip, reject, park, unknown] }
                     new: { enum: [send, skip, reject, park, unknown] }
                     turn: { enum: [now, later, unsure, follows] }
-        refusal:
-          type: object
-          description: Why the new conditions cannot be chosen. It is set if an aggregate has `lacking` or `dropped`.
-          required: [reason, wayOut]
-          properties: { reason: { type: string }, wayOut: { type: object, required: [question, answers] } }
+        refusals:
+          type: array
+          description: The choices that an aggregate does not allow, because it has `lacking`, `dropped` or `joined`
+          items:
+            type: object
+            required: [conditions, reason, wayOut]
+            properties: { conditions: { enum: [old, new] }, reason: { type: string }, wayOut: { type: object, required: [question, answers] } }
         choice:
           type: object
           description: Absent until an operator has chosen

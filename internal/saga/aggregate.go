@@ -64,7 +64,7 @@ type Policy struct {
 	// Subscribers holds the destinations that now receive each event type, except for notices.
 	Subscribers map[string][]string
 	// RemovedDestinations lists the destinations that were removed, and that no other one has
-	// continued under a new name.
+	// continued under a new name. It also has those whose follow-up, such as a refund, was removed.
 	RemovedDestinations []string
 	// UnreadDependencies lists the destinations in the Rules.AfterUnread of any version. It says only
 	// which sagas must be loaded; see [Aggregate.MayRepayTwice].

@@ -28,11 +28,10 @@ func (s *Saga) AwaitsConditions(t *Step) bool {
 // Forecast returns what [Aggregate.FollowConditions] would do with a step if its turn came now, and
 // no earlier request had had an effect. It changes nothing.
 func (a *Aggregate) Forecast(env Env, id ID, dest string, h ConditionHistory) CallForecast {
-	for i, v := range h.Versions {
-		isDeclined := i > 0 && v.Choice == OldConditions
-		if v.Verdict == VerdictUnknown && !isDeclined {
-			return ForecastUnknown
-		}
+	isDeclinedAndUnknown := func(v TestedVersion) bool { return v.Choice == OldConditions && v.Verdict == VerdictUnknown }
+	h.Versions = slices.Concat(h.Versions[:1], slices.DeleteFunc(slices.Clone(h.Versions[1:]), isDeclinedAndUnknown))
+	if slices.ContainsFunc(h.Versions, func(v TestedVersion) bool { return v.Verdict == VerdictUnknown }) {
+		return ForecastUnknown
 	}
 
 	next := a.Clone()
@@ -48,8 +47,6 @@ func (a *Aggregate) Forecast(env Env, id ID, dest string, h ConditionHistory) Ca
 		}
 		pinned := own[i]
 		switch {
-		case pinned.Verdict == VerdictUnknown:
-			return ForecastUnknown
 		case pinned.Verdict == VerdictCall:
 			return ForecastSend
 		case !pinned.Rules.Conditional:

@@ -61,3 +61,14 @@ func (a *Aggregate) mustNotFollowNewConditions(h ConditionHistory) bool {
 	old, _ := chosenVerdict(h.keepingOldConditions().Versions)
 	return chosen != old && !h.hasOnlyNotices() && !a.Mismatch().IsZero()
 }
+
+// CallsAmong returns those of the named destinations at which the aggregate has a required call that
+// has been made, or still may be.
+func (a *Aggregate) CallsAmong(names []string) []string {
+	return slices.DeleteFunc(slices.Clone(names), func(name string) bool {
+		return !slices.ContainsFunc(forward(a.Sagas), func(s *Saga) bool {
+			t := s.Step(name, Do)
+			return t != nil && t.isRequired() && s.hasMadeOrWillMake(t)
+		})
+	})
+}

@@ -15,8 +15,8 @@ type ConditionsPlan struct {
 	ID string `json:"plan,omitempty"`
 	conditions.Deployment
 	Orders []conditions.Order `json:"aggregates"`
-	// Refusal is set if the new conditions cannot be chosen.
-	Refusal *conditions.Refusal `json:"refusal,omitempty"`
+	// Refusals has an entry for each choice that is not allowed.
+	Refusals []conditions.Refusal `json:"refusals,omitempty"`
 }
 
 // PreviewConditions plans the choice for a deployment, and saves the plan for CheckConditions.
@@ -30,7 +30,7 @@ func PreviewConditions(ctx context.Context, cfg inspect.StatusConfig, d conditio
 		return plan, err
 	}
 	plan.Orders = orders
-	plan.Refusal = d.RefuseNew(orders)
+	plan.Refusals = d.Refusals(orders)
 
 	header := Header{Action: ChooseConditions, Summary: "Choose the conditions for the calls that were waiting", target: conditionsTarget(d)}
 	err = header.save(ctx, cfg.Pool, decidedCalls(orders))
@@ -58,17 +58,21 @@ func decidedCalls(orders []conditions.Order) []conditions.Call {
 
 // Check returns ErrBlocked with the way out, if the plan does not allow a choice.
 func (p ConditionsPlan) Check(choice saga.ConditionChoice) error {
-	if choice != saga.NewConditions || p.Refusal == nil {
-		return nil
+	for _, r := range p.Refusals {
+		if r.Conditions == choice {
+			return fmt.Errorf("%w: %s. %s", ErrBlocked, r.Reason, r.WayOut)
+		}
 	}
-	return fmt.Errorf("%w: %s. %s", ErrBlocked, p.Refusal.Reason, p.Refusal.WayOut)
+	return nil
 }
 
 // CheckConditions returns nil if a choice may be stored now. With the ID of a plan, it also requires that the choice decides
 // only calls which that plan has shown. The choice cannot leave a call out, so it is refused as a whole instead.
 //
 // Errors: ErrBlocked, ErrChanged, ErrNoPlan, ErrInvalid.
-func CheckConditions(ctx context.Context, cfg inspect.StatusConfig, d conditions.Deployment, choice saga.ConditionChoice, plan string) error {
+func CheckConditions(
+	ctx context.Context, cfg inspect.StatusConfig, d conditions.Deployment, choice saga.ConditionChoice, plan string,
+) error {
 	if d.Choice != nil { // the store accepts the same choice again, and refuses the other
 		return nil
 	}
@@ -76,7 +80,7 @@ func CheckConditions(ctx context.Context, cfg inspect.StatusConfig, d conditions
 	if err != nil {
 		return err
 	}
-	if err := (ConditionsPlan{Refusal: d.RefuseNew(orders)}).Check(choice); err != nil {
+	if err := (ConditionsPlan{Refusals: d.Refusals(orders)}).Check(choice); err != nil {
 		return err
 	}
 	if plan == "" {

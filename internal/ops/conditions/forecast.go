@@ -21,6 +21,9 @@ type Order struct {
 	// Calls lists the calls that the choice decides, and those that follow them.
 	Calls []Call `json:"calls"`
 	saga.Mismatch
+	// Joined lists the destinations that the deployment has added and the order has calls at, as after a replay. It is set only if
+	// the old conditions would make a call that the new ones may not, and rules them out.
+	Joined []string `json:"joined,omitempty"`
 }
 
 // Key returns the order's key.
@@ -98,7 +101,7 @@ func Forecast(ctx context.Context, store *sagastore.Store, d Deployment) ([]Orde
 		}
 		for _, a := range tested {
 			if calls := d.forecastCalls(a); len(calls) > 0 {
-				orders = append(orders, Order{a.Type, a.Key, calls, a.Mismatch()})
+				orders = append(orders, Order{a.Type, a.Key, calls, a.Mismatch(), d.joinedBy(a.Aggregate, calls)})
 			}
 		}
 	}
@@ -151,6 +154,20 @@ func (d Deployment) forecastCalls(a sagastore.TestedAggregate) []Call {
 		}
 	}
 	return calls
+}
+
+// joinedBy returns Order.Joined for an aggregate with the given calls.
+func (d Deployment) joinedBy(a *saga.Aggregate, calls []Call) []string {
+	if !slices.ContainsFunc(calls, func(c Call) bool { return c.Turn != Follows && c.Old != saga.ForecastSkip }) {
+		return nil
+	}
+	var added []string
+	for _, change := range d.Changes {
+		if len(change.Old) == 0 {
+			added = append(added, change.Destination)
+		}
+	}
+	return a.CallsAmong(added)
 }
 
 // includes reports whether v is one of the deployment's changes.

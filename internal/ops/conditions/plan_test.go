@@ -1,8 +1,10 @@
 package conditions_test
 
 import (
+	"context"
 	"testing"
 
+	"github.com/jackc/pgx/v5"
 	"github.com/stretchr/testify/require"
 
 	"github.com/ebbline/ebb/internal/ops/bulk"
@@ -35,7 +37,7 @@ func TestPlan_ListsTheCallsThatAreNotDueAndThoseThatFollow(t *testing.T) {
 	s.Apply(providers("first", "true"))
 
 	plan := s.plan()
-	require.Nil(t, plan.Refusal)
+	require.Empty(t, plan.Refusals)
 	require.Len(t, plan.Orders, 1, "the choice makes no difference to the order in euros")
 	require.Equal(t, "first: skipped, label: sent", plan.Orders[0].Under(saga.OldConditions))
 	require.Equal(t, "first: sent, label: sent", plan.Orders[0].Under(saga.NewConditions))
@@ -53,6 +55,16 @@ func TestPlan_RefusesNewConditionsUntilTheAddedProviderHasTheOrder(t *testing.T)
 	require.ErrorIs(t, err, bulk.ErrBlocked)
 	require.ErrorContains(t, err, "ebb destination conditions first 2 --use old")
 	require.ErrorContains(t, err, "ebb replay second order/1")
+
+	sagas, err := s.Store.Views.SagasOf(t.Context(), sagastore.Key{Type: "order", ID: "1"})
+	require.NoError(t, err)
+	replayed := []sagastore.SelectedStep{{Saga: sagas[0].ID, Dest: "second", Dir: saga.Do}}
+	requireJoined := func(_ context.Context, _ pgx.Tx, results []sagastore.Released) error { return results[0].Err }
+	require.NoError(t, s.Store.Operator.JoinAll(t.Context(), replayed, 1, by, requireJoined))
+
+	plan = s.plan()
+	require.NoError(t, s.check(plan, saga.NewConditions))
+	require.ErrorContains(t, s.check(plan, saga.OldConditions), "already has a call to second")
 }
 
 func TestPlan_RefusesNewConditionsBesideARemovedProvider(t *testing.T) {

@@ -4,41 +4,61 @@ import (
 	"slices"
 
 	"github.com/ebbline/ebb/internal/ops/explain"
+	"github.com/ebbline/ebb/internal/saga"
 	"github.com/ebbline/ebb/internal/wording"
 	"github.com/ebbline/ebb/internal/wording/suggest"
 )
 
-// Refusal says why the new conditions cannot be chosen, and what to do instead.
+// Refusal says why a choice is not allowed, and what to do instead.
 type Refusal struct {
-	Reason string         `json:"reason"`
-	WayOut suggest.Choice `json:"wayOut"`
+	Conditions saga.ConditionChoice `json:"conditions"`
+	Reason     string               `json:"reason"`
+	WayOut     suggest.Choice       `json:"wayOut"`
 }
 
-// RefuseNew returns the refusal of the new conditions for the orders of a [Forecast], or nil if they all allow them. One
-// order is enough, because the choice is made for the whole deployment.
-func (d Deployment) RefuseNew(orders []Order) *Refusal {
-	refused := slices.DeleteFunc(slices.Clone(orders), func(o Order) bool { return o.Mismatch.IsZero() })
-	if len(refused) == 0 {
-		return nil
+// Objection says why the order does not allow a choice, or returns "". The order is the subject that precedes it.
+func (o Order) Objection(choice saga.ConditionChoice) string {
+	switch {
+	case choice == saga.NewConditions:
+		return explain.DescribeMismatch(o.Mismatch)
+	case len(o.Joined) > 0:
+		return "already has a call to " + wording.List(o.Joined) + ", so the old conditions could do its work twice"
 	}
-	first := refused[0]
-	name := first.Key().String()
-	reason := name + " " + explain.DescribeMismatch(first.Mismatch)
-	others := ""
-	if len(refused) > 1 {
-		reason += "; the same goes for " + wording.Quantity(len(refused)-1, "more "+explain.Noun([]string{first.Aggregate}))
-		others = "do the same for each one that the plan lists, and "
-	}
+	return ""
+}
 
-	useOld := d.Question().Answers[0]
-	repair := suggest.Answer{If: "they must not", Note: "skip or record the waiting calls of " + name + " yourself; " + others + "then choose again"}
-	if len(first.Dropped) == 0 {
-		lacking := wording.List(first.Lacking)
-		repair = suggest.ReplayAggregate(first.Lacking[0], name).If("their work should go to " + lacking + ", and no other call has done it")
-		repair.Note = others + "then choose the new conditions"
-		if len(first.Lacking) > 1 {
-			repair.Note = "replay it to each of those destinations; " + repair.Note
+// Refusals returns the choices that the orders of a [Forecast] do not allow. One order is enough, because the choice is made
+// for the whole deployment.
+func (d Deployment) Refusals(orders []Order) []Refusal {
+	var refusals []Refusal
+	for _, choice := range []saga.ConditionChoice{saga.OldConditions, saga.NewConditions} {
+		refused := slices.DeleteFunc(slices.Clone(orders), func(o Order) bool { return o.Objection(choice) == "" })
+		if len(refused) == 0 {
+			continue
 		}
+		first := refused[0]
+		reason := first.Key().String() + " " + first.Objection(choice)
+		if len(refused) > 1 {
+			reason += "; the same goes for " + wording.Quantity(len(refused)-1, "more "+explain.Noun([]string{first.Aggregate}))
+		}
+		refusals = append(refusals, Refusal{choice, reason, d.wayOut(choice, first)})
 	}
-	return &Refusal{reason, suggest.Ask("Should the waiting calls finish as they began?", useOld, repair)}
+	return refusals
+}
+
+// wayOut returns what to do instead of a choice that an order does not allow.
+func (d Deployment) wayOut(choice saga.ConditionChoice, o Order) suggest.Choice {
+	const question = "Should the waiting calls finish as they began?"
+	name := o.Key().String()
+	byHand := "skip or record the waiting calls of " + name + " and of any others that the plan refuses, and then choose again"
+	useOld := suggest.UseConditions(d.Destination, d.Version, "old").If("they should")
+	switch {
+	case choice == saga.OldConditions:
+		useNew := suggest.UseConditions(d.Destination, d.Version, "new").If("they should not")
+		return suggest.Ask(question, useNew, suggest.Answer{If: "they should", Note: byHand})
+	case len(o.Dropped) > 0:
+		return suggest.Ask(question, useOld, suggest.Answer{If: "they should not", Note: byHand})
+	}
+	replay := suggest.ReplayAggregate(o.Lacking[0], name).If("their work belongs at " + wording.List(o.Lacking) + ", and no other call has done it")
+	return suggest.Ask(question, useOld, replay.WithNote("replay to each destination that the plan names, and then choose the new conditions"))
 }

@@ -48,7 +48,7 @@ func falseConditionDetail(t *saga.Step) string {
 	if t.CodeArg == "" {
 		return detail
 	}
-	return detail + ". It may overlook the earlier call to " + namedDestinations(t) + ", whose file was removed"
+	return detail + ". It may overlook the earlier call to " + namedDestinations(t) + ", because a file for it was removed"
 }
 
 func mayBeRepaidHeadline(t *saga.Step) wording.Headline {

@@ -18,6 +18,7 @@ func destinationPolicies(byName map[string][]*Version) map[string]saga.Policy {
 			addActiveDestination(&policy, last)
 		case !isRenamed(byName, last):
 			policy.RemovedDestinations = append(policy.RemovedDestinations, name)
+			policy.RemovedDestinations = append(policy.RemovedDestinations, leftWithoutFollowUp(byName, last)...)
 		}
 		for _, v := range versions {
 			policy.UnreadDependencies = append(policy.UnreadDependencies, v.Rules.AfterUnread...)
@@ -42,6 +43,22 @@ func addActiveDestination(policy *saga.Policy, v *Version) {
 	for _, eventType := range v.EventTypes {
 		policy.Subscribers[eventType] = append(policy.Subscribers[eventType], v.Name)
 	}
+}
+
+// leftWithoutFollowUp returns the destinations that have lost their follow-up with a removal, such as a provider whose refund
+// is gone. The removed file parks rejections and has a condition about them, and no such file of its events runs after them now.
+func leftWithoutFollowUp(byName map[string][]*Version, removal *Version) []string {
+	if !removal.Rules.ParkRejections {
+		return nil
+	}
+	names := slices.Clone(removal.Rules.ConditionsRead)
+	for _, versions := range byName {
+		v := versions[len(versions)-1]
+		if !v.Removed && v.Rules.ParkRejections && v.sharesEventType(removal) {
+			names = slices.DeleteFunc(names, func(name string) bool { return slices.Contains(v.Rules.After, name) })
+		}
+	}
+	return names
 }
 
 // isRenamed reports whether an active destination continues the one that a version removes.

@@ -110,3 +110,19 @@ func TestFalseCondition_ParksBehindARemovedDestinationThatIsNotLoaded(t *testing
 		require.Equal(t, want, b.saga(3).state("credit", "do"))
 	}
 }
+
+func TestPolicy_ListsAProviderWhoseRefundWasRemoved(t *testing.T) {
+	t.Parallel()
+	refundOf := func(name, provider string) Destination {
+		refund := dest(name, provider).on("OrderReturned")
+		refund.Rules.ParkRejections = true
+		refund.Rules.ConditionsRead = []string{provider}
+		return refund
+	}
+	b := setup(t, dest("old"), dest("new"), refundOf("old-refund", "old"), refundOf("new-refund", "new"))
+	b.applyVersions(dest("old"), dest("new"), refundOf("new-refund", "new"))
+	require.ElementsMatch(t, []string{"old-refund", "old"}, b.catalog.policyOf("order").RemovedDestinations)
+
+	b.applyVersions(dest("old"), dest("new"), refundOf("new-refund", "new"), refundOf("any-refund", "old"))
+	require.Equal(t, []string{"old-refund"}, b.catalog.policyOf("order").RemovedDestinations)
+}
