@@ -29,8 +29,9 @@ func TestDeclined_RowThatIsWrittenAgainIsARepeat(t *testing.T) {
 	eachUniqueLoad(t, func(t *testing.T, b *testBundle) {
 		b.decline(row(1, "OrderCreated", "a"), row(2, "OrderNoted", "a"))
 		b.read("authorize", row(3, "OrderCreated", "a"), row(4, "OrderCreated", "a"))
-		b.read("notify", row(5, "OrderNoted", "a"), undecodedRow(6, "OrderNoted"), row(7, "OrderNoted", "b"))
+		b.read("notify", row(5, "OrderNoted", "a"), undecodedRow(6, "OrderNoted"))
 		b.decode(6, "a")
+		b.read("notify", row(7, "OrderNoted", "b"))
 		otherOrder := row(8, "OrderCreated", "a")
 		otherOrder.Aggregate.ID = "o-2"
 		b.read("authorize", otherOrder)

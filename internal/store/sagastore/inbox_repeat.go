@@ -36,7 +36,7 @@ const unknownValue = "unknown"
 
 // Reasons why a row may or may not be a repeat.
 var (
-	errFollowsUndecoded = errors.New("unique_by: an earlier event of this type was never decoded, so this one may repeat it")
+	errFollowsUndecoded = errors.New("unique_by: an earlier event of this type could not be decoded, so this one may repeat it")
 	errUncomparedCancel = doubtfulCancel("cancel may repeat an earlier one, but unique_by cannot compare them because one lacks the value; " +
 		"dismiss it if it is a repeat, or retry it to cancel the events in between")
 )
@@ -99,16 +99,13 @@ func (u *unitOfWork) identify(e *Event) comparison {
 // original is the first stored event with some hash.
 type original struct {
 	id saga.ID
-	// running reports whether its saga is running.
-	running bool
 }
 
 // originalsSQL finds an event for each of the hashes $1, other than the events $2 and other than repeats. An event
-// that a replay has stored counts only once it has a saga. Among undecoded events, it prefers one that has stopped
-// running, because that one will never be compared.
+// that a replay has stored counts only once it has a saga.
 const originalsSQL = `SELECT hash, found.* FROM unnest($1::bytea[]) AS hash CROSS JOIN LATERAL (
-	SELECT e.id, s.state = 'RUNNING' AS running FROM ebb.events e JOIN ebb.sagas s USING (id)
-	WHERE e.unique_hash = hash AND e.id <> ALL ($2::uuid[]) AND NOT ` + RepeatSQL + ` ORDER BY running LIMIT 1
+	SELECT e.id FROM ebb.events e JOIN ebb.sagas s USING (id)
+	WHERE e.unique_hash = hash AND e.id <> ALL ($2::uuid[]) AND NOT ` + RepeatSQL + ` LIMIT 1
 ) AS found`
 
 // findOriginals returns the stored events that have the hashes, by hash. It disregards the given events.
@@ -120,7 +117,7 @@ func (u *unitOfWork) findOriginals(ctx context.Context, hashes [][]byte, except 
 	var hash []byte
 	var o original
 	rows, _ := u.tx.Query(ctx, originalsSQL, hashes, uuidsOf(except)) // ForEachRow returns the error
-	_, err := pgx.ForEachRow(rows, []any{&hash, (*[16]byte)(&o.id), &o.running}, func() error {
+	_, err := pgx.ForEachRow(rows, []any{&hash, (*[16]byte)(&o.id)}, func() error {
 		found[string(hash)] = o
 		return nil
 	})
@@ -170,7 +167,7 @@ func (u *unitOfWork) compareNew(ctx context.Context, e *Event) (comparison, erro
 		return c, nil
 	}
 	unknown := u.uniqueHash(e, unknownValue)
-	undecoded, followsUndecoded := u.originals[string(unknown)]
+	_, followsUndecoded := u.originals[string(unknown)]
 	_, isKnown := u.originals[string(c.hash)]
 	switch {
 	case bytes.Equal(c.hash, unknown): // compareDecoded takes over
@@ -185,12 +182,12 @@ func (u *unitOfWork) compareNew(ctx context.Context, e *Event) (comparison, erro
 		if c.repeats {
 			return c, nil
 		}
-		if followsUndecoded && !u.awaitsDecoding(e.Aggregate, undecoded) {
+		if followsUndecoded { // an operator may settle that event by hand, and its value then stays unknown
 			c.doubt = errFollowsUndecoded
 		}
 	}
 	if !isKnown {
-		u.originals[string(c.hash)] = original{id: e.ID, running: true}
+		u.originals[string(c.hash)] = original{id: e.ID}
 	}
 	return c, nil
 }
@@ -201,15 +198,6 @@ func (u *unitOfWork) compareWithKnown(ctx context.Context, e *Event, hash []byte
 		return u.compareOnce(ctx, e, hash)
 	}
 	return comparison{hash: hash, repeats: true}, nil
-}
-
-// awaitsDecoding reports whether an undecoded event will yet be decoded and compared. One that was canceled
-// first never is.
-func (u *unitOfWork) awaitsDecoding(k Key, undecoded original) bool {
-	if l := u.aggs[k]; l != nil && l.agg.Find(undecoded.id) != nil {
-		return l.agg.Find(undecoded.id).State == saga.Running
-	}
-	return undecoded.running
 }
 
 // apply marks a saga's event as a repeat, or as one that could not be compared.
@@ -264,6 +252,29 @@ func (u *unitOfWork) compareDecoded(ctx context.Context, k Key, id saga.ID, body
 		l.agg.ParkUncompared(u.env, id, c.doubt.Error())
 	case c.repeats:
 		l.agg.MarkRepeat(u.env, id, same.id)
+	default:
+		return u.parkIfAfterUndecoded(ctx, l.agg, e)
+	}
+	return nil
+}
+
+// parkIfAfterUndecoded parks an event that has just been decoded, if an earlier one of its type is still undecoded. The
+// aggregate must hold all of its sagas.
+func (u *unitOfWork) parkIfAfterUndecoded(ctx context.Context, agg *saga.Aggregate, e *Event) error {
+	var earlier []saga.ID
+	for _, s := range agg.Sagas[:slices.Index(agg.Sagas, agg.Find(e.ID))] {
+		if s.Kind != saga.Repeat {
+			earlier = append(earlier, s.ID)
+		}
+	}
+	var followsUndecoded bool
+	err := u.tx.QueryRow(ctx, "SELECT EXISTS (SELECT FROM ebb.events WHERE id = ANY ($1::uuid[]) AND unique_hash = $2)",
+		uuidsOf(earlier), u.uniqueHash(e, unknownValue)).Scan(&followsUndecoded)
+	if err != nil {
+		return fmt.Errorf("find undecoded events: %w", err)
+	}
+	if followsUndecoded {
+		agg.ParkUncompared(u.env, e.ID, errFollowsUndecoded.Error())
 	}
 	return nil
 }

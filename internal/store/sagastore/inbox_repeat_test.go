@@ -277,6 +277,26 @@ func TestIngest_ParksWhatMayRepeatAnUndecodedRow(t *testing.T) {
 	})
 }
 
+func TestIngest_AsksAboutTheCorrectionOfAnUndecodedRow(t *testing.T) {
+	t.Parallel()
+	eachUniqueLoad(t, func(t *testing.T, b *testBundle) {
+		broken := undecodedRow(1, "OrderNoted")
+		b.read("notify", broken)
+		failure := UndecodedStep{Saga: broken.ID, Aggregate: broken.Aggregate, Dest: "notify", Failure: InvalidBody}
+		require.NoError(t, b.Inbox.StoreDecoded(t.Context(), []UndecodedStep{failure}))
+		b.read("notify", row(2, "OrderNoted", "a"), undecodedRow(3, "OrderNoted"))
+		b.decode(3, "b")
+
+		require.NoError(t, b.Operator.Skip(t.Context(), broken.ID, "notify", saga.Do, by))
+		require.Empty(t, b.claim("notify"))
+		b.requireUncompared(2)
+		b.requireUncompared(3)
+
+		require.NoError(t, b.Retry(t.Context(), eventID(2), "notify", saga.Do, by))
+		require.Equal(t, eventID(2), b.do("notify", succeeded).Saga)
+	})
+}
+
 func TestRetryDeadLetters_RecognizesRepeats(t *testing.T) {
 	t.Parallel()
 	b := setup(t, checkout()...)
