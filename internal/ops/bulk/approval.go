@@ -63,8 +63,53 @@ func (p *planner) leaveOutUnapproved(ctx context.Context, steps []sagastore.Sele
 			continue
 		}
 		entry.Effect = p.plan.LeftOut
-		entry.Reason = "it needs a decision of its own, so select it by its saga ID or by the code " + string(code)
+		sagaID := "its saga ID"
+		if p.predicate.ID != "" { // the steps of many orders are counted by their reason
+			sagaID = "the saga ID " + t.Saga.String()
+		}
+		entry.Reason = "it needs a decision of its own, so select it by " + sagaID + " or by the code " + string(code)
 		p.addStep(p.aggregates[t.Saga], entry)
 	}
 	return approved, nil
+}
+
+// sendsCalls reports whether the plan's action sends the steps that it selects.
+func (p *planner) sendsCalls() bool {
+	resolution := p.resolution.Action
+	return p.action == Retry || p.action.replays() || resolution == explain.SendNow || resolution == explain.NotHappened
+}
+
+// undecidedCancelsSQL tests attention for the sake of its index.
+const undecidedCancelsSQL = `SELECT aggregate_type, aggregate_id FROM ebb.sagas WHERE attention <> '' AND pending_decision <> ''`
+
+const reasonUndecidedCancel = "it was canceled after its pivot, so first decide whether to keep it, or select it alone by its ID"
+
+// leaveOutUndecidedCancels returns the steps without those of aggregates whose cancel awaits a decision, if the plan sends
+// calls by filter. It lists those in the plan.
+func (p *planner) leaveOutUndecidedCancels(ctx context.Context, steps []sagastore.SelectedStep) ([]sagastore.SelectedStep, error) {
+	if !p.sendsCalls() || p.predicate.ID != "" {
+		return steps, nil
+	}
+	undecided := map[sagastore.Key]bool{}
+	var key sagastore.Key
+	rows, _ := p.cfg.Pool.Query(ctx, undecidedCancelsSQL) // ForEachRow returns the error
+	_, err := pgx.ForEachRow(rows, []any{&key.Type, &key.ID}, func() error {
+		undecided[key] = true
+		return nil
+	})
+	if err != nil {
+		return nil, fmt.Errorf("find the cancels that await a decision: %w", err)
+	}
+
+	var kept []sagastore.SelectedStep
+	for _, t := range steps {
+		if !undecided[p.aggregates[t.Saga]] {
+			kept = append(kept, t)
+			continue
+		}
+		entry := newPlannedStep(t.Saga, t.Dest, t.Dir, p.plan.LeftOut)
+		entry.Reason = reasonUndecidedCancel
+		p.addStep(p.aggregates[t.Saga], entry)
+	}
+	return kept, nil
 }

@@ -13,6 +13,7 @@ import (
 )
 
 // LaterEvent is an event that has followed the create of aggregates that a plan cancels, such as a delivery.
+// It may also be an undelivered event of aggregates that a plan sends calls for.
 type LaterEvent struct {
 	Type string `json:"eventType"`
 	// Effect says what the cancel does to the event's calls.
@@ -66,35 +67,51 @@ func (p *planner) addLaterEvents(ctx context.Context, cancels []sagastore.Releas
 			p.addLaterEvent(s.EventType, effect, p.aggregates[cancel.Saga])
 		}
 	}
-	return p.addUndeliveredEvents(ctx, cancels)
+	return nil
 }
 
-// addUndeliveredEvents lists the dead letters of the canceled aggregates. An operator who knows of an undelivered
-// delivery may not want to refund its order. It also completes the basis of each cancel.
-func (p *planner) addUndeliveredEvents(ctx context.Context, cancels []sagastore.Released) error {
+// addUndeliveredEvents lists the dead letters of the aggregates that the plan cancels, or sends calls for. An operator who
+// knows of an undelivered delivery may not want to refund its order, and one who knows of an undelivered cancel may not
+// want to charge it. It also completes the basis of each cancel.
+func (p *planner) addUndeliveredEvents(ctx context.Context, results []sagastore.Released) error {
+	if p.action != Cancel && !p.sendsCalls() {
+		return nil
+	}
 	var keys []sagastore.Key
-	for _, cancel := range cancels {
-		if !p.skipped[cancel.SelectedStep] {
-			keys = append(keys, p.aggregates[cancel.Saga])
+	for _, r := range results {
+		if !p.skipped[r.SelectedStep] {
+			keys = append(keys, p.aggregates[r.Saga])
 		}
 	}
 	events, err := inspect.UndeliveredEvents(ctx, p.cfg, keys)
 	if err != nil {
 		return err
 	}
-	for _, cancel := range cancels {
-		p.bases[cancel.SelectedStep] = basis{
-			Fingerprint: cancel.Impact.Fingerprint, History: cancel.Impact.History, DeadLetter: events[p.aggregates[cancel.Saga]].DeadLetter,
+	if p.action == Cancel {
+		for _, cancel := range results {
+			p.bases[cancel.SelectedStep] = basis{
+				Fingerprint: cancel.Impact.Fingerprint, History: cancel.Impact.History, DeadLetter: events[p.aggregates[cancel.Saga]].DeadLetter,
+			}
 		}
 	}
-	const effect = "it is an undelivered dead letter, so this preview does not take it into account; check it before you cancel"
 	for _, key := range keys {
 		if event, exists := events[key]; exists {
-			p.addLaterEvent(cmp.Or(event.Type, "(unknown type)"), effect, key)
-			delete(events, key) // an aggregate may have a second cancel
+			p.addLaterEvent(cmp.Or(event.Type, "(unknown type)"), p.describeUndelivered(event), key)
+			delete(events, key) // an aggregate may have several items
 		}
 	}
 	return nil
+}
+
+func (p *planner) describeUndelivered(event inspect.UndeliveredEvent) string {
+	const disregarded = "it is an undelivered dead letter, so this preview does not take it into account"
+	switch {
+	case p.action == Cancel:
+		return disregarded + "; check it before you cancel"
+	case event.Cancels:
+		return "it is an undelivered cancel, so these calls may be unwanted; check its dead letter before you send them"
+	}
+	return disregarded + "; check it before you send these calls"
 }
 
 func isUndone(s *saga.Saga) bool { return s.State.BeingCompensated() || s.State == saga.Compensated }

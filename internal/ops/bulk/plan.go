@@ -78,7 +78,8 @@ type Plan struct {
 	Notes []string `json:"notes,omitempty"`
 	// Rows lists the rows of that sheet, and the calls that it leaves without one. The most important come first.
 	Rows []PlannedRow `json:"rows,omitempty"`
-	// LaterEvents lists the events that have followed the creates which a cancel undoes.
+	// LaterEvents lists the events that have followed the creates which a cancel undoes. For a cancel, and for an action
+	// that sends calls, it also lists the undelivered events.
 	LaterEvents []LaterEvent `json:"laterEvents,omitempty"`
 	// AsksForDecision reports that a cancel meets a pivot, so that an operator must then keep or undo the completed steps.
 	AsksForDecision bool `json:"-"`
@@ -190,6 +191,10 @@ func (p *planner) build(ctx context.Context, args pgx.NamedArgs) error {
 	if err != nil {
 		return err
 	}
+	steps, err = p.leaveOutUndecidedCancels(ctx, steps)
+	if err != nil {
+		return err
+	}
 	p.refuseSharedObjects()
 	for _, chunk := range p.chunks(steps) {
 		results, err := p.simulate(ctx, chunk)
@@ -200,6 +205,9 @@ func (p *planner) build(ctx context.Context, args pgx.NamedArgs) error {
 			return err
 		}
 		if err := p.addLaterEvents(ctx, results); err != nil {
+			return err
+		}
+		if err := p.addUndeliveredEvents(ctx, results); err != nil {
 			return err
 		}
 	}

@@ -84,7 +84,7 @@ func findUndelivered(ctx context.Context, cfg StatusConfig, keys []sagastore.Key
 func identifyDeadLetter(
 	ctx context.Context, mapping inbox.Mapping, key sagastore.Key, letter DeadLetter, headers, value []byte,
 ) (event undelivered, belongs bool) {
-	event = undelivered{DeadLetter: letter, cancels: letter.CancelSource != ""}
+	event = undelivered{DeadLetter: letter, cancels: letter.CancelSource != "" || letter.Code == sagastore.DeadLetterDoubtfulCancel}
 	if letter.CancelSource != "" || letter.HeldSource != "" { // these have no record
 		return event, true
 	}
@@ -117,6 +117,10 @@ func (a *Explanation) addUndelivered(ctx context.Context, cfg StatusConfig, saga
 	a.DeadLetter = event.ID
 	if slices.ContainsFunc(sagas, explain.NeedsAttention) {
 		a.Notes = append(a.Notes, event.headline().Detail+": "+event.Reason)
+		// An answer could charge a canceled order. An unmatched cancel has a question of its own.
+		if event.cancels && event.Code != sagastore.DeadLetterUnmatchedCancel && !a.Next.Choice.IsZero() {
+			a.Next.Choice.Question += fmt.Sprintf(" (First retry or dismiss dead letter %d, which is an undelivered cancel.)", event.ID)
+		}
 		return nil
 	}
 	lead := []string{"Reason: " + event.Reason, "Apart from that: " + strings.TrimSuffix(a.Headline.String(), ".")}

@@ -14,6 +14,7 @@ type UndeliveredEvent struct {
 	DeadLetter int64
 	// Type is empty if it is unknown.
 	Type     string
+	Cancels  bool
 	Headline wording.Headline
 	// Reason says why the event is a dead letter, and Fix what to do about it.
 	Reason string
@@ -30,7 +31,8 @@ func UndeliveredEvents(ctx context.Context, cfg StatusConfig, keys []sagastore.K
 	for _, key := range keys {
 		if event, exists := found[key]; exists {
 			events[key] = UndeliveredEvent{
-				DeadLetter: event.ID, Type: event.eventType, Headline: event.headline(), Reason: event.Reason, Fix: event.Advice(),
+				DeadLetter: event.ID, Type: event.eventType, Cancels: event.cancels,
+				Headline: event.headline(), Reason: event.Reason, Fix: event.Advice(),
 			}
 		}
 	}
