@@ -37,7 +37,9 @@ func TestJudgeRecheck(t *testing.T) {
 	}
 	pay := call("pay", 2, &Rules{})
 	placed := &Saga{ID: ID{1}, Steps: []*Step{call("stock", 1, &Rules{}), pay}}
-	edited := &Saga{ID: ID{2}, Steps: []*Step{call("pay", 3, &Rules{}), call("void", 4, owed), call("mail", 5, notice), call("capture", 6, &Rules{})}}
+	edited := &Saga{ID: ID{2}, Steps: []*Step{
+		call("pay", 3, &Rules{}), call("void", 4, owed), call("mail", 5, notice), call("capture", 6, &Rules{}),
+	}}
 	returned := &Saga{ID: ID{3}, Steps: []*Step{call("refund", 7, owed)}}
 	undone := &Saga{ID: ID{4}, Steps: []*Step{call("fee", 8, &Rules{})}}
 	undo := undone.createUndo(undone.Steps[0])
@@ -80,7 +82,7 @@ func TestJudgeRecheck(t *testing.T) {
 		{"notice of an edit", placed, pay, failed(by(edited, "mail", onlyID)), RecheckDelivers},
 		{"capture of an edit", placed, pay, failed(by(edited, "capture", onlyID)), RecheckDelivers},
 		{"refund of a return", placed, pay, failed(by(returned, "refund", onlyID)), RecheckDelivers},
-		{"void that returns the record", placed, pay, failed(by(returned, "refund", Mention{Succeeded: true, ShowsRejection: true})), RecheckEnds},
+		{"void that returns it", placed, pay, failed(by(returned, "refund", Mention{Succeeded: true, ShowsRejection: true})), RecheckEnds},
 
 		{"undo before the first poll", undone, undone.Steps[0], failed(nil), RecheckEnds},
 		{"undo while it waits", undone, undone.Steps[0], Recheck{Outcome: OutcomeRejected, HasWaited: true}, RecheckDelivers},

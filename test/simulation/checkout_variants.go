@@ -63,7 +63,9 @@ func destinationFile(name string) string { return filepath.Join(apply.Destinatio
 // applyTo turns a copy of the checkout into the variant.
 func (v variant) applyTo(project string) error {
 	for _, name := range v.removed {
-		err := errors.Join(os.Remove(filepath.Join(project, destinationFile(name))), os.Remove(filepath.Join(project, destinationFile(name+".test"))))
+		file := filepath.Join(project, destinationFile(name))
+		tests := filepath.Join(project, destinationFile(name+".test"))
+		err := errors.Join(os.Remove(file), os.Remove(tests))
 		if err != nil {
 			return err
 		}

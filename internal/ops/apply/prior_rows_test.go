@@ -131,7 +131,8 @@ func TestRun_FailsUntilTheDeclinedRowsAreRead(t *testing.T) {
 		p.saveSource(name, strings.Replace(tableSource(name), "placed: id", "placed: once", 1))
 	}
 	p.apply()
-	require.NoError(t, sagastore.AcceptLoss(t.Context(), p.cfg.Pool, "source", "booking", sagastore.Action{Who: "operator", Reason: "handled"}))
+	by := sagastore.Action{Who: "operator", Reason: "handled"}
+	require.NoError(t, sagastore.AcceptLoss(t.Context(), p.cfg.Pool, "source", "booking", by))
 
 	exec("ALTER TABLE public.booking RENAME payload TO body; ALTER TABLE public.trip RENAME payload TO body")
 	for range 2 {

@@ -59,6 +59,7 @@ func (d Deployment) wayOut(choice saga.ConditionChoice, o Order) suggest.Choice 
 	case len(o.Dropped) > 0:
 		return suggest.Ask(question, useOld, suggest.Answer{If: "they should not", Note: byHand})
 	}
-	replay := suggest.ReplayAggregate(o.Lacking[0], name).If("their work belongs at " + wording.List(o.Lacking) + ", and no other call has done it")
+	isMoved := "their work belongs at " + wording.List(o.Lacking) + ", and no other call has done it"
+	replay := suggest.ReplayAggregate(o.Lacking[0], name).If(isMoved)
 	return suggest.Ask(question, useOld, replay.WithNote("replay to each destination that the plan names, and then choose the new conditions"))
 }

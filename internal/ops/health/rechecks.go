@@ -24,7 +24,8 @@ func checkRechecks(ctx context.Context, p *probe) error {
 	for _, f := range found {
 		p.report(inspect.Finding{
 			Code: RecheckFailing, Severity: inspect.Warning, Subject: "destination " + f.Destination, Since: f.Since,
-			Message: fmt.Sprintf("destination %s: finished calls that a webhook has named may have failed (%d in all); the oldest is %q of %s/%s: %s",
+			Message: fmt.Sprintf("destination %s: finished calls that a webhook has named may have failed (%d in all); "+
+				"the oldest is %q of %s/%s: %s",
 				f.Destination, f.Count, f.VendorID, f.AggregateType, f.AggregateID, f.Reason),
 			Fix: suggest.ShowSaga(f.AggregateType + "/" + f.AggregateID).WithChoice(suggest.Ask("What does the API show for this call?",
 				suggest.Answer{If: "another result"}.WithNote("correct the destination's poll, or start its process, and Ebb opens a conflict"),
