@@ -38,6 +38,8 @@ func (u *unitOfWork) addDependencyResponses(ctx context.Context, k Key, s *saga.
 	for _, name := range t.Rules.After {
 		if success := s.OwnSuccess(name); success != nil {
 			to.responses[name] = responseOfSuccess(s, to.responses[success.Dest])
+		} else if own := s.Step(name, saga.Do); own != nil && own.State == saga.Rejected {
+			delete(to.responses, name) // the API has reversed the success that it belongs to
 		}
 	}
 	return nil
