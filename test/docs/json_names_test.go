@@ -25,7 +25,7 @@ var jsonFiles = []string{
 	"internal/store/sagastore/views_json.go", "internal/store/sagastore/views_details.go",
 	"internal/store/sagastore/operator_conditions.go",
 	"internal/store/sagastore/views_conditions.go",
-	"internal/saga/conditions_forecast.go",
+	"internal/saga/conditions_mismatch.go",
 }
 
 // storedTypes are encoded only for the database, so their fields are named after its columns.

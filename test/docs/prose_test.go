@@ -39,7 +39,6 @@ var proseExemptions = map[string][]string{
 		"internal/console/signin/gate.go:current",
 		"internal/cdc/gap.go:Reasons",
 		"internal/cdc/relay/relay.go:Serve",
-		"internal/ops/bulk/cancel_later_events.go:addLaterEvent",
 		"internal/ops/explain/headline_notes.go:missingCallNotes",
 		"internal/ops/health/summary.go:Summary",
 		"internal/store/sagastore/steps_deliver_guard.go:audit",
