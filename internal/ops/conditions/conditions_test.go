@@ -111,8 +111,8 @@ func TestSplit_AsksAndNamesTheOtherCalls(t *testing.T) {
 		"Should the calls that were waiting during the deployment follow the old conditions or the new ones? "+
 		"If they should finish as they began, run `ebb destination conditions first 2 --use old --reason TEXT`; "+
 		"Ebb sends the charge of order 1. "+
-		"If the change is meant for them too, run `ebb destination conditions first 2`; "+
-		"Ebb refuses that for now, because the order has no step at second, so the new conditions could leave its work undone",
+		"If the change is meant for them too, first see the plan, which refuses that "+
+		"because the order has no step at second, so the new conditions could leave its work undone",
 		why.Next.Choice.String())
 	causes, err := inspect.StoppedCauses(t.Context(), s.StatusConfig)
 	require.NoError(t, err)

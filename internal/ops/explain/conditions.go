@@ -41,8 +41,8 @@ func (x *explainer) conditionsAdvice(t sagastore.StepView, q saga.ConditionQuest
 	choice.Answers[0] = choice.Answers[0].WithNote(underOld)
 	choice.Answers[1] = choice.Answers[1].WithNote(underNew)
 	if mismatch := x.saga.Aggregate.Mismatch(); !mismatch.IsZero() {
-		refusal := "Ebb refuses that for now, because the " + x.noun() + " " + DescribeMismatch(mismatch)
-		choice.Answers[1] = suggest.ShowConditions(q.Dest, q.Version).If(choice.Answers[1].If).WithNote(refusal)
+		refusal := "first see the plan, which refuses that because the " + x.noun() + " " + DescribeMismatch(mismatch)
+		choice.Answers[1] = suggest.Answer{If: choice.Answers[1].If, Note: refusal}
 	}
 	return suggest.ShowConditions(q.Dest, q.Version).WithChoice(choice)
 }
