@@ -37,7 +37,8 @@ func loadNamedRequest(ctx context.Context, db pgsession.Database, k stepKey, ven
 	var pending Exchange // the response to that request, if it was pending
 
 	rows, _ := db.Query(ctx, stepCallsSQL, [16]byte(k.saga), k.dest, k.dir.String()) // ForEachRow returns the error
-	_, err := pgx.ForEachRow(rows, []any{&id, &outcome, &queried, &delivered, &x.Status, &x.Header, &x.Body, &x.Err, &isCurrent}, func() error {
+	columns := []any{&id, &outcome, &queried, &delivered, &x.Status, &x.Header, &x.Body, &x.Err, &isCurrent}
+	_, err := pgx.ForEachRow(rows, columns, func() error {
 		switch {
 		case delivered:
 		case queried && id == "":
@@ -85,7 +86,8 @@ type OtherCall struct {
 	Response  Exchange
 }
 
-const otherCallsSQL = `SELECT t.saga_id, t.destination, t.direction, r.content, t.state = 'SUCCEEDED', coalesce(c.status, 0), c.response_body
+const otherCallsSQL = `SELECT t.saga_id, t.destination, t.direction, r.content, t.state = 'SUCCEEDED',
+	coalesce(c.status, 0), c.response_body
 FROM ebb.sagas s JOIN ebb.steps t ON t.saga_id = s.id
 CROSS JOIN LATERAL (
 	SELECT content FROM ebb.requests WHERE (saga_id, destination, direction) = (t.saga_id, t.destination, t.direction)
