@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/ebbline/ebb/internal/ops/explain"
 	"github.com/ebbline/ebb/internal/ops/inspect"
 	"github.com/ebbline/ebb/internal/saga"
 	"github.com/ebbline/ebb/internal/store/sagastore"
@@ -89,9 +90,9 @@ func (p *planner) addUndeliveredEvents(ctx context.Context, results []sagastore.
 	}
 	if p.action == Cancel {
 		for _, cancel := range results {
-			p.bases[cancel.SelectedStep] = basis{
-				Fingerprint: cancel.Impact.Fingerprint, History: cancel.Impact.History, DeadLetter: events[p.aggregates[cancel.Saga]].DeadLetter,
-			}
+			b := basisOf(explain.Cancel, cancel.Impact)
+			b.DeadLetter = events[p.aggregates[cancel.Saga]].DeadLetter
+			p.bases[cancel.SelectedStep] = b
 		}
 	}
 	for _, key := range keys {

@@ -175,10 +175,10 @@ func (d Decision) Apply(ctx context.Context, cfg inspect.StatusConfig, plan stri
 	})
 }
 
-// basisOf returns what must stay the same between an action's preview and its execution. Undoing a saga is a cancel,
-// so it rests on the aggregate's history too.
+// basisOf returns what must stay the same between an action's preview and its execution. A cancel also rests on the
+// aggregate's history, and so does the undo of a saga.
 func basisOf(action explain.Action, impact saga.Impact) basis {
-	if action == explain.Compensate {
+	if action == explain.Cancel || action == explain.Compensate {
 		return basis{Fingerprint: impact.Fingerprint, History: impact.History}
 	}
 	return basis{Fingerprint: impact.Fingerprint}
