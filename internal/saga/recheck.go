@@ -23,7 +23,7 @@ type Recheck struct {
 	Reason string
 	// Unmatched is set if the API has answered with a state that matches no rule.
 	Unmatched bool
-	// Mentions is needed only for a call whose poll is rejected or unmatched.
+	// Mentions is not needed for an undo, or for a poll that has succeeded.
 	Mentions []Mention
 	// Epoch is that of the step before the poll.
 	Epoch int64
@@ -98,8 +98,8 @@ func (a *Aggregate) JudgeRecheck(s *Saga, t *Step, r NamedRequest, poll Recheck)
 		case !r.Stale && other.Seq != 0 && other.Seq < t.Seq: // it came first, so the ID is a reference of the order
 		case !m.Succeeded:
 			unfinished = m.Dest
-		case poll.Unmatched && !other.IsNotice():
-			return RecheckEnds, "the state matches no rule, but follows a call to " + m.Dest
+		case (poll.Unmatched || poll.Outcome == OutcomePending) && !other.IsNotice():
+			return RecheckEnds, "the state is not final, but follows a call to " + m.Dest
 		case poll.Outcome == OutcomeRejected && m.ShowsRejection,
 			poll.Outcome == OutcomeRejected && m.OnlyID && e != s && e.replaces(t, other):
 			return RecheckEnds, "a call to " + m.Dest + " has voided it"
@@ -108,8 +108,8 @@ func (a *Aggregate) JudgeRecheck(s *Saga, t *Step, r NamedRequest, poll Recheck)
 
 	succeeded := poll.Outcome == OutcomeSucceeded
 	switch {
-	case poll.Outcome == OutcomePending:
-		return RecheckEnds, "pending"
+	case poll.Outcome == OutcomePending: // it may yet fail, without another webhook
+		return RecheckWaits, "the API reports it as pending"
 	case !succeeded && poll.Outcome != OutcomeRejected:
 		return RecheckWaits, poll.Reason
 	case !t.State.Terminal() && t.Epoch != poll.Epoch: // the result could finish the step
@@ -125,12 +125,11 @@ func (a *Aggregate) JudgeRecheck(s *Saga, t *Step, r NamedRequest, poll Recheck)
 // replaces reports whether s has the form of an edit that replaces call t: it has called the same
 // destination again, and void is an owed call to another one.
 func (s *Saga) replaces(t, void *Step) bool {
-	if void.Dir != Do || !void.Rules.IsOwed() {
+	if !void.isOwed() {
 		return false
 	}
 	return slices.ContainsFunc(s.Steps, func(again *Step) bool {
-		isSameDestination := again.Dest == t.Dest || slices.Contains(t.Rules.LaterNames, again.Dest)
-		return isSameDestination && again != void && again.Dir == Do && again.State == Succeeded
+		return t.isNamed(again.Dest) && again != void && again.Dir == Do && again.State == Succeeded
 	})
 }
 

@@ -64,7 +64,8 @@ func TestJudgeRecheck(t *testing.T) {
 		want RecheckVerdict
 	}{
 		{"same result", placed, pay, Recheck{Outcome: OutcomeSucceeded}, RecheckEnds},
-		{"pending", placed, pay, Recheck{Outcome: OutcomePending}, RecheckEnds},
+		{"pending", placed, pay, Recheck{Outcome: OutcomePending}, RecheckWaits},
+		{"pending after a capture", placed, pay, Recheck{Outcome: OutcomePending, Mentions: by(edited, "capture", onlyID)}, RecheckEnds},
 		{"no answer", placed, pay, Recheck{Outcome: OutcomeUnknown}, RecheckWaits},
 		{"no poll", placed, pay, Recheck{Outcome: OutcomeParked}, RecheckWaits},
 		{"failure", placed, pay, failed(nil), RecheckDelivers},

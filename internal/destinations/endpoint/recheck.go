@@ -29,7 +29,7 @@ func (e *Endpoint) recheck(ctx context.Context, t target) sagastore.AttemptResul
 	switch outcome := out.Result.Outcome; {
 	case outcome == saga.OutcomeSucceeded && t.Recheck.Stale && body != "" && !mentions(body, t.Recheck.VendorID):
 		return withoutAnswer("the API has returned the record of a later request") // the query has used the latest key
-	case t.Dir == saga.Do && (outcome == saga.OutcomeRejected || out.Unmatched):
+	case t.Dir == saga.Do && (outcome == saga.OutcomeRejected || outcome == saga.OutcomePending || out.Unmatched):
 		var err error
 		out.Mentions, err = e.findMentions(ctx, t, accepted) // after the poll, so it has every call that the poll has seen
 		if err != nil {

@@ -91,11 +91,9 @@ const reportedAsFailed = "recorded as succeeded, now reported as failed"
 func TestRecheck_OpensConflictOnlyForNews(t *testing.T) {
 	t.Parallel()
 	b := paidOrder(t)
-	for _, outcome := range []saga.Outcome{saga.OutcomeSucceeded, saga.OutcomePending} {
-		b.recheck("pay-1", outcome)
-		require.Empty(t, b.view(1).Attention, outcome)
-		require.Empty(t, b.texts("SELECT vendor_id FROM ebb.rechecks"), outcome)
-	}
+	b.recheck("pay-1", saga.OutcomeSucceeded)
+	require.Empty(t, b.view(1).Attention)
+	require.Empty(t, b.texts("SELECT vendor_id FROM ebb.rechecks"))
 
 	b.recheck("pay-1", saga.OutcomeRejected)
 	require.Contains(t, b.view(1).Attention, reportedAsFailed)
@@ -103,6 +101,17 @@ func TestRecheck_OpensConflictOnlyForNews(t *testing.T) {
 	require.NoError(t, b.Operator.DismissConflict(t.Context(), eventID(1), "pay", saga.Do, byTester))
 	b.recheck("pay-1", saga.OutcomeRejected)
 	require.Empty(t, b.view(1).Attention, "a repeated webhook does not reopen the conflict")
+}
+
+func TestRecheck_FollowsPendingStateWithoutAnotherWebhook(t *testing.T) {
+	t.Parallel()
+	b := paidOrder(t)
+	b.recheck("pay-1", saga.OutcomePending)
+	require.Empty(t, b.view(1).Attention)
+
+	b.skipRecheckTimers()
+	require.NoError(t, b.recordRecheck(b.claimRecheck(), saga.OutcomeRejected))
+	require.Contains(t, b.view(1).Attention, reportedAsFailed)
 }
 
 func TestRecheck_SurvivesFailedPollsAndCrashes(t *testing.T) {
