@@ -97,18 +97,28 @@ func (a *Aggregate) compensate(env Env) (changed bool) {
 			continue
 		}
 		for _, t := range s.Steps {
-			if t.Dir == Undo && t.State == Waiting && !a.mayAwaitOmitted(t) && yieldLaterUndos(units, s, t, stopAtFirst) {
+			if t.Dir == Undo && t.State == Waiting && !a.mayAwaitOmitted(t) && a.yieldBeforeUndo(units, s, t, stopAtFirst) {
 				a.startUndo(env, s, t)
 				changed = true
 			}
 		}
 		if !slices.ContainsFunc(s.Steps, s.delaysCompensation) {
-			s.State = Compensated
-			a.emitSaga(env, SagaCompensated, s)
+			a.finishCompensation(env, s)
 			changed = true
 		}
 	}
 	return changed
+}
+
+// finishCompensation marks a saga that has nothing left to undo as COMPENSATED. A create that still
+// owes a call parks that call instead.
+func (a *Aggregate) finishCompensation(env Env, s *Saga) {
+	if slices.ContainsFunc(s.Steps, s.isOwedByCreate) {
+		s.parkCallsOwedByCreate()
+		return
+	}
+	s.State = Compensated
+	a.emitSaga(env, SagaCompensated, s)
 }
 
 // ReasonNoUndoRequest is the Reason of an undo step that has no request to send.

@@ -1,13 +1,21 @@
 package saga
 
-import "errors"
+import (
+	"errors"
+	"slices"
+)
 
 // A conflict is a delivered result that contradicts a final one, as when a bank reverses a payment
 // that it has confirmed. Ebb cannot know which is right, so the step keeps its result and the saga
 // needs action.
 //
+// Meanwhile, the order starts no required call and no undo, because any of them may rely on the
+// wrong result. For example, it would capture an authorization that has failed, or refund a debit
+// that has never arrived.
+//
 // A step that is completed manually while its own request is pending or in doubt has a conflict at
-// once, because Ebb no longer follows that request, and might never hear of its success.
+// once, because Ebb no longer follows that request, and might never hear of its success. The order
+// goes on, because the operator's work stands whatever becomes of that request.
 //
 // An operator then dismisses the conflict, or changes the step with AcceptSuccess or AcceptFailure.
 // A COMPLETED saga is RUNNING again once AcceptFailure has parked one of its steps.
@@ -36,6 +44,28 @@ func ParseConflict(s string) (Conflict, error) {
 	n, err := parse(conflictNames[:], s, "conflict")
 	return Conflict(n), err
 }
+
+// isDisputed reports whether an open conflict questions a result that other steps may rely on.
+func (t *Step) isDisputed() bool {
+	return t.Conflict == ConflictOpen && !t.CompletedManually && !t.IsNotice()
+}
+
+// yieldConflicts yields the sagas with a disputed result, unless step t is a notice. A step with an
+// attempt in doubt does not wait either, because it must learn whether that has taken effect.
+func (a *Aggregate) yieldConflicts(t *Step, yield func(Wait) bool) bool {
+	if t.IsNotice() || t.hasAttemptInDoubt() {
+		return true
+	}
+	for _, s := range a.Sagas {
+		if slices.ContainsFunc(s.Steps, (*Step).isDisputed) && !yield(Wait{Kind: ForConflict, Saga: s}) {
+			return false
+		}
+	}
+	return true
+}
+
+// awaitsConflict reports whether yieldConflicts yields anything.
+func (a *Aggregate) awaitsConflict(t *Step) bool { return !a.yieldConflicts(t, stopAtFirst) }
 
 // ErrNoConflict is returned for a step without a conflict to accept or dismiss.
 var ErrNoConflict = errors.New("step has no conflicting result")

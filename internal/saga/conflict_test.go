@@ -105,3 +105,73 @@ func TestCancel_KeepsTheDoubtOfCallThatMayBeOwed(t *testing.T) {
 	require.NoError(t, o.ResolveHappened(o.env, placed.ID, "void", Do, UndoNone))
 	o.run(wording.Undone)
 }
+
+// disputeCard returns an order whose card was charged, and then reported as failed.
+func disputeCard(t *testing.T) (o *shopOrder, placed *Saga) {
+	o = newShopOrder(t)
+	placed = o.write(Create, 1, "points", "card")
+	o.run(wording.Completed, "do points", "do card")
+	_, err := o.Deliver(o.env, placed.ID, "card", Do, Result{Outcome: OutcomeRejected})
+	require.NoError(t, err)
+	return o, placed
+}
+
+func TestConflict_HoldsBackUndos(t *testing.T) {
+	t.Parallel()
+	t.Run("accepted", func(t *testing.T) {
+		t.Parallel()
+		o, placed := disputeCard(t)
+		o.Cancel(o.env, CancelLimit(2), "canceled")
+		o.run(wording.NeedsAction)
+		require.NoError(t, o.AcceptFailure(o.env, placed.ID, "card", Do, "failed"))
+		o.run(wording.Undone, "undo points")
+	})
+	t.Run("dismissed", func(t *testing.T) {
+		t.Parallel()
+		o, placed := disputeCard(t)
+		cancel, err := o.ApplyWithImpact(o.env, func() error { return o.CancelByOperator(o.env, placed.ID, "asked") })
+		require.NoError(t, err)
+		require.Equal(t, awaitsConflict, cancel.Work[0].Manual)
+		o.run(wording.NeedsAction)
+
+		dismissal, err := o.ApplyWithImpact(o.env, func() error { return o.DismissConflict(o.env, placed.ID, "card", Do) })
+		require.NoError(t, err)
+		require.Len(t, dismissal.Work, 2, "the preview lists the undos that it releases")
+		o.run(wording.Undone, "undo card", "undo points")
+	})
+}
+
+func TestConflict_HoldsBackCallsButNotNotices(t *testing.T) {
+	t.Parallel()
+	o, placed := disputeCard(t)
+	shipped := o.write(Change, 2, "seat", "email")
+	o.run(wording.NeedsAction, "do email")
+	require.Equal(t, placed, o.AwaitedAttention(shipped))
+
+	require.NoError(t, o.DismissConflict(o.env, placed.ID, "card", Do))
+	o.run(wording.Completed, "do seat")
+}
+
+func TestConflict_StopsACallThatIsAlreadyDue(t *testing.T) {
+	t.Parallel()
+	o := newShopOrder(t)
+	placed := o.write(Create, 1, "card", "seat")
+	o.answer(placed, "card", Do, OutcomeSucceeded)
+	o.OpenConflict(o.env, placed.ID, "card", Do)
+
+	_, err := o.Claim(o.env, placed.ID, "seat", Do, "worker", o.env.Now)
+	require.ErrorIs(t, err, ErrNotClaimable)
+}
+
+func TestConflict_LetsACallInDoubtLearnItsResult(t *testing.T) {
+	t.Parallel()
+	o := newShopOrder(t)
+	placed := o.write(Create, 1, "card", "seat")
+	o.answer(placed, "card", Do, OutcomeSucceeded)
+	epoch, err := o.Claim(o.env, placed.ID, "seat", Do, "worker", o.env.Now)
+	require.NoError(t, err)
+	o.OpenConflict(o.env, placed.ID, "card", Do)
+	require.NoError(t, o.Record(o.env, placed.ID, "seat", Do, epoch, Result{Outcome: OutcomeUnknown}))
+
+	require.False(t, o.awaitsConflict(placed.Step("seat", Do)))
+}

@@ -96,8 +96,8 @@
 //	                 with SkipStep, or a rejected undo     Step.EffectRemains           stop_undo.go
 //	                 and its dependents with StopUndo.     Step.EffectCertain           later_attempt.go
 //
-//	Owed calls       Rules.IsOwed: a later event's call    Saga.OutlivesCreate          dropped_call.go
-//	                 parks rejections and has no undo.     Step.SentByOperator          repaid_undo.go
+//	Owed calls       Rules.IsOwed: the call parks its      Saga.OutlivesCreate          dropped_call.go
+//	                 rejections, and has no undo.          Step.SentByOperator          repaid_undo.go
 //	                                                                                    false_condition.go
 //
 //	Resend and redo  An operator repeats a successful      Step.Doubt SuccessInDoubt    resend.go
@@ -157,8 +157,8 @@
 //     written during a redo parks, unless it is already parked as a possible repeat.
 //   - A changed condition is tested only when the call's turn comes, and again when it wakes. It
 //     never stops a call that is known to have been attempted and is still in doubt.
-//   - A conflict changes no result by itself. A retry is refused until an operator has dealt with
-//     it.
+//   - A conflict changes no result by itself. Until an operator has dealt with it, a retry of its
+//     step is refused, and the order's required calls and undos wait, even after a cancel.
 //   - Lost history puts every open call in doubt, unless a delay proves that it cannot have been
 //     sent. After a cancel or a rejection, such a call is looked up or parked, and never resent.
 //

@@ -14,9 +14,13 @@ import "slices"
 // operator who compensates it again has the last word. If one of its calls has been undone, the saga
 // can never be complete, so it is compensated again once its parked calls are settled.
 //
-// Two kinds of call are not owed yet, and are dropped. A create's own calls are the order itself, so
-// asking about them would stop every declined order. And an event that is rejected alone is refused
-// as a whole, like an edit whose new card is declined.
+// An event that is rejected alone is refused as a whole, like an edit whose new card is declined, so
+// it owes nothing.
+//
+// A create cannot run again, because that would bring its order back. Its dropped call parks after
+// the last undo instead, and the saga stays COMPENSATING until an operator records or skips it. The
+// create owes only the calls whose turn had come. Otherwise, a fee that runs after the payment would
+// stop every order whose card is declined.
 //
 // For an owed call that has been made, see repaid_undo.go.
 
@@ -42,6 +46,25 @@ func (a *Aggregate) reviveDroppedCalls(env Env) (changed bool) {
 func (s *Saga) isToBeRevived(t *Step) bool {
 	isUndoneWithLifecycle := s.hasCancel() || s.FailedWithCreate
 	return !s.isAttempt() && isUndoneWithLifecycle && !s.OutlivesCreate && t.isOwed() && t.isDropped()
+}
+
+// isOwedByCreate reports whether t is an owed call that the compensation of create s has dropped
+// after its turn had come. An operator who undoes the create because of t has already decided.
+func (s *Saga) isOwedByCreate(t *Step) bool {
+	if s.Kind != Create || !t.isOwed() || !t.isDropped() || s.Cause == t.Dest {
+		return false
+	}
+	wasDue := t.NotBefore <= s.FailingSince || t.FirstSent != 0
+	return s.hasStarted() && wasDue && s.yieldDependencies(t, stopAtFirst)
+}
+
+func (s *Saga) parkCallsOwedByCreate() {
+	for _, t := range s.Steps {
+		if s.isOwedByCreate(t) {
+			t.Resolution = ""
+			t.parkWithoutCreate()
+		}
+	}
 }
 
 // isDropped reports whether compensation has ended a do step that is known to have had no effect.
@@ -134,13 +157,19 @@ func (a *Aggregate) callsRevivedSince(old *Aggregate) []Consequence {
 		s := a.Find(was.ID)
 		for _, oldStep := range was.Steps {
 			t := s.Step(oldStep.Dest, oldStep.Dir)
-			hasParked := !was.isForward() && t.isParkedWithoutCreate()
-			if !was.isToBeRevived(oldStep) && (hasParked || s.isToBeRevived(t)) {
+			wasLive := was.isForward() && s.isForward() // such a call parks without having been dropped
+			hasParked := t.isParkedWithoutCreate() && !oldStep.isParkedWithoutCreate() && !wasLive
+			if !was.willAskAbout(oldStep) && (hasParked || s.willAskAbout(t)) {
 				revived = append(revived, Consequence{Kind: CallMayBeOwed, Saga: s.ID, Dest: t.Dest})
 			}
 		}
 	}
 	return revived
+}
+
+// willAskAbout reports whether the dropped call t parks once s has nothing left to undo.
+func (s *Saga) willAskAbout(t *Step) bool {
+	return s.isToBeRevived(t) || s.State.BeingCompensated() && s.isOwedByCreate(t)
 }
 
 // withoutRevokedCompensations returns the published events, except for the compensations of sagas

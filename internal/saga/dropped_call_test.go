@@ -146,3 +146,70 @@ func TestDroppedCall_SurvivesRestore(t *testing.T) {
 	o.run(wording.NeedsAction)
 	require.Equal(t, Parked, returned.Step("payback", Do).State)
 }
+
+// dropFeeOfCreate returns an order whose create has charged a card, and whose fee was rejected and then dropped by a cancel.
+func dropFeeOfCreate(t *testing.T) (o *shopOrder, placed *Saga) {
+	o = newShopOrder(t)
+	placed = o.write(Create, 1, "card", "payback")
+	o.answer(placed, "card", Do, OutcomeSucceeded)
+	o.answer(placed, "payback", Do, OutcomeRejected)
+
+	impact, err := o.ApplyWithImpact(o.env, func() error { return o.CancelByOperator(o.env, placed.ID, "asked") })
+	require.NoError(t, err)
+	require.Equal(t, []Consequence{{Kind: CallMayBeOwed, Saga: placed.ID, Dest: "payback"}}, impact.Consequences)
+	o.run(wording.NeedsAction, "undo card")
+	return o, placed
+}
+
+func TestDroppedCall_OfCreateWaitsForAnAnswer(t *testing.T) {
+	t.Parallel()
+	for name, answer := range map[string]func(*shopOrder, ID) error{
+		"skip": func(o *shopOrder, id ID) error { return o.SkipStep(o.env, id, "payback", Do, "waived") },
+		"manual": func(o *shopOrder, id ID) error {
+			return o.ResolveManually(o.env, id, "payback", Do, UndoNone, "invoice 7")
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			o, placed := dropFeeOfCreate(t)
+			require.Equal(t, []string{"card"}, o.UndosBeside(placed.Step("payback", Do)))
+			require.ErrorIs(t, o.RetryAndPark(o.env, placed.ID, "payback", Do), ErrBeingUndone)
+
+			cancelByService(o, placed)
+			o.run(wording.NeedsAction)
+			require.NoError(t, answer(o, placed.ID))
+			o.run(wording.Undone)
+		})
+	}
+}
+
+func TestDroppedCall_OfCreateIsOwedFromItsTurn(t *testing.T) {
+	t.Parallel()
+	for name, c := range map[string]struct {
+		before func(o *shopOrder, placed *Saga)
+		want   wording.Status
+	}{
+		"nothing was sent":     {func(*shopOrder, *Saga) {}, wording.Undone},
+		"the card is declined": {func(o *shopOrder, s *Saga) { o.answer(s, "card", Do, OutcomeRejected) }, wording.Undone},
+		"the card is charged":  {func(o *shopOrder, s *Saga) { o.answer(s, "card", Do, OutcomeSucceeded) }, wording.NeedsAction},
+		"its delay has not ended": {func(o *shopOrder, s *Saga) {
+			o.answer(s, "card", Do, OutcomeSucceeded)
+			s.Step("payback", Do).NotBefore = o.env.Now + 1
+		}, wording.Undone},
+		"an operator undoes the order because of it": {func(o *shopOrder, s *Saga) {
+			o.answer(s, "card", Do, OutcomeSucceeded)
+			o.answer(s, "payback", Do, OutcomeRejected)
+			require.NoError(o.t, o.Compensate(o.env, s.ID, "cannot be paid"))
+		}, wording.Undone},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			o := newShopOrder(t)
+			placed := o.write(Create, 1, "card", "payback")
+			c.before(o, placed)
+			cancelByService(o, placed)
+			o.succeedAll()
+			require.Equal(t, c.want, o.Status(o.env))
+		})
+	}
+}

@@ -70,6 +70,7 @@ const (
 	notUndone       = "any effect remains and will not be undone"
 	undoRejected    = "the undo was rejected; retry it or complete it manually"
 	awaitsAction    = "it waits for a step that needs action"
+	awaitsConflict  = "it waits until you accept or dismiss the conflicting result"
 	checkOwnRequest = "Ebb's own request may have taken effect too, or still may; check it, and then dismiss the conflict"
 )
 
@@ -202,7 +203,8 @@ func (a *Aggregate) outlook(env Env) (work []Work, blockers map[Work]Blocker) {
 			if t.CompletedBesideOwnRequest() {
 				work = append(work, Work{Saga: s.ID, Dest: t.Dest, Dir: t.Dir, Manual: checkOwnRequest, Compensating: !s.isForward()})
 			}
-			if t.State.Terminal() || t.State == Parked && t.Dir == Do && s.isForward() {
+			isLeftToOperator := t.State == Parked && t.Dir == Do && s.isForward() || t.isParkedWithoutCreate()
+			if t.State.Terminal() || isLeftToOperator {
 				continue
 			}
 			w := next.workOf(s, t)
@@ -252,6 +254,9 @@ func (p undoUnit) blocker() Blocker {
 // workOf describes an unfinished step.
 func (a *Aggregate) workOf(s *Saga, t *Step) Work {
 	w := Work{Saga: s.ID, Dest: t.Dest, Dir: t.Dir, InDoubt: t.InDoubt(), Compensating: !s.isForward(), asleep: t.Asleep}
+	if (t.State == Ready || t.awaitsTurn()) && a.awaitsConflict(t) {
+		w.Manual = awaitsConflict
+	}
 	if t.Dir == Do {
 		w.InDoubt = t.InDoubt() || w.Compensating // otherwise it would have been abandoned
 		w.NoUndo = w.Compensating && t.Rules.UndoNone
@@ -263,7 +268,7 @@ func (a *Aggregate) workOf(s *Saga, t *Step) Work {
 		w.Manual = undoRejected
 	case t.State == Parked:
 		w.Manual = t.Reason
-	case t.State == Waiting && s.State == Compensating:
+	case t.State == Waiting && s.State == Compensating && w.Manual == "":
 		w.Manual = a.whyUndoWillAsk(s, t)
 	}
 	return w

@@ -250,6 +250,26 @@ func TestLifecycle_RevivesDroppedDebt(t *testing.T) {
 	})
 }
 
+// A fee of the create itself needs action if a cancel or a rejection drops it after its turn has come.
+func TestLifecycle_CreateKeepsItsOwedCall(t *testing.T) {
+	t.Parallel()
+	withFee := func(changes ...func(*bounds)) bounds {
+		create := func(b *bounds) {
+			plans([]saga.Rules{after(), after("A"), after("A")}, []int{0, 1, 2})(b)
+			b.lifecycle = true
+			b.rules[1].ParkRejections = true
+			b.rules[1].UndoNone = true
+		}
+		return orders(append([]func(*bounds){create}, changes...)...)
+	}
+	checkAll(t, map[string]bounds{
+		"recorded or skipped": withFee(resolutions(2), retries(1)),
+		"1 fault":             withFee(faults(1), resolutions(1)),
+		"an operator cancels": withFee(operatorCancels, compensations(1), resolutions(1)),
+		"data loss":           withFee(loss, func(b *bounds) { b.plans[0] = []int{0, 1} }),
+	})
+}
+
 // Undoing a create undoes its lifecycle, including the events that do not precede the cancel.
 func TestT01_UndoneCreateUndoesItsLifecycle(t *testing.T) {
 	t.Parallel()

@@ -76,6 +76,9 @@ func (w *world) claimAllowed(e, d, dir int) (why string, exemptions uint16) {
 	me := undoUnit{e, d}
 	s := w.saga(e)
 	t := w.step(e, d, dir)
+	if t.State != saga.Resolving && w.awaitsDispute(t) {
+		return "T4: " + me.String() + " " + t.Dir.String() + " is claimed while a result is disputed", 0
+	}
 	if dir == do {
 		if t.State == saga.Ready {
 			return w.doAllowed(s, me), 0
@@ -452,7 +455,7 @@ func (w *world) isRedone(s *saga.Saga, d int) bool {
 // step that is due, calling or expected, or waits for a saga that is alive. A running or reopened saga
 // may wait for an earlier saga, and a compensating saga for any other that is being compensated.
 func (w *world) canProgress(s *saga.Saga, seen uint8) bool {
-	if s.Attention != "" || s.State == saga.Failing {
+	if s.Attention != "" || s.State == saga.Failing || w.isHeldByDispute(s) {
 		return true
 	}
 	for _, t := range s.Steps {
@@ -511,7 +514,7 @@ func (w *world) stuck() string {
 				w.violate("G9: no actions remain, but %s %s is %s without attention", undoUnit{eventIndex(s), destIndex(t.Dest)}, t.Dir, t.State)
 			}
 		}
-		if s.State == saga.Compensating && !w.paused { // a pause blocks only temporarily
+		if s.State == saga.Compensating && !w.paused && !slices.ContainsFunc(w.agg.Sagas, hasDispute) { // those block only temporarily
 			w.checkHeld(s)
 		}
 	}
@@ -520,7 +523,7 @@ func (w *world) stuck() string {
 
 // awaitsOperator reports whether the saga requires attention or waits for one that does.
 func (w *world) awaitsOperator(s *saga.Saga, seen uint8) bool {
-	if s.Attention != "" || w.paused && waitsForPause(s) {
+	if s.Attention != "" || w.paused && waitsForPause(s) || w.isHeldByDispute(s) {
 		return true
 	}
 	seen |= 1 << eventIndex(s)

@@ -18,6 +18,9 @@ func (w *world) mayOweDespiteUndo(s *saga.Saga) bool {
 // or an operator who has been asked about it, may drop that call.
 func (w *world) checkDroppedDebts(s *saga.Saga) {
 	e := eventIndex(s)
+	if s.Kind == saga.Create {
+		w.checkDebtsOfCreate(s)
+	}
 	isLaterEvent := s.Kind == saga.Change || s.Kind == saga.Canceling
 	isUndoneWithLifecycle := s.CancelLimit != 0 || s.CanceledByOperator || s.FailedWithCreate
 	hasOwnCause := !isUndoneWithLifecycle && (w.rejected(s) || w.compensated[e] || w.followsOperatorCompensation(s))
@@ -28,6 +31,21 @@ func (w *world) checkDroppedDebts(s *saga.Saga) {
 		t := stepOf(s, d, do)
 		if t != nil && w.isOwed(d) && !w.isLive(e, d) && t.State != saga.Skipped {
 			w.violate("T2: %s is owed, but was dropped without a question", undoUnit{e, d})
+		}
+	}
+}
+
+// checkDebtsOfCreate checks that a compensated create has not lost an owed call that it had attempted, unless an operator
+// has undone the create because of that call.
+func (w *world) checkDebtsOfCreate(s *saga.Saga) {
+	e := eventIndex(s)
+	for _, d := range w.b.plans[e] {
+		t := stepOf(s, d, do)
+		if s.State != saga.Compensated || t == nil || !w.isOwed(d) || s.Cause == t.Dest {
+			continue
+		}
+		if t.FirstSent != 0 && !w.isLive(e, d) && t.State != saga.Skipped && t.State != saga.Succeeded {
+			w.violate("T2: %s was attempted and is owed, but was dropped without a question", undoUnit{e, d})
 		}
 	}
 }

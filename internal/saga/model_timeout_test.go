@@ -117,7 +117,7 @@ func (w *world) hasUndoLater(e int) bool {
 
 // checkNotBlocked checks that a step which is undone later keeps nothing else from finishing.
 func (w *world) checkNotBlocked(s *saga.Saga) {
-	isWaiting := func(t *saga.Step) bool { return t.State == saga.Waiting }
+	isWaiting := func(t *saga.Step) bool { return t.State == saga.Waiting && !w.awaitsDispute(t) }
 	if w.b.abort == saga.AbortUndoLater && slices.ContainsFunc(s.Steps, isWaiting) && w.onlyUndoLaterProceeds() {
 		w.violate("e%d waits for a step that is undone later", eventIndex(s)+1)
 	}

@@ -27,6 +27,8 @@ func (w *world) checkWaits(s *saga.Saga) {
 func (w *world) justifies(s *saga.Saga, t *saga.Step, wait saga.Wait) bool {
 	x := wait.Saga
 	switch {
+	case wait.Kind == saga.ForConflict:
+		return hasDispute(x) && w.awaitsDispute(t)
 	case t.Dir == saga.Undo:
 		return wait.Kind == saga.ForStep && w.delaysUndo(x, wait.Step, undoUnit{eventIndex(s), destIndex(t.Dest)})
 	case wait.Kind == saga.ForStep && w.isDecidedByLostCall(s, t, x, wait.Step):

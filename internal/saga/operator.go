@@ -18,7 +18,8 @@ var (
 	// ErrBeingUndone is returned by Retry for a call that has outlived its create, until the
 	// earlier events have been undone. The call would only wait for that, and then find its
 	// authorization released. An operator who needs the money must collect it at the provider first.
-	ErrBeingUndone = errors.New("the call cannot be sent while the earlier events of its order are being undone")
+	// An undone create can never send a call of its own.
+	ErrBeingUndone = errors.New("the call cannot be sent while its own event or an earlier one is being undone")
 	// ErrSuperseded is returned by Retry and Join if a later event has already been sent to the
 	// destination.
 	ErrSuperseded = errors.New("step is superseded by a later event")
@@ -80,7 +81,7 @@ func (a *Aggregate) Retry(env Env, id ID, dest string, dir Direction) error {
 		return ErrUnresolved
 	case a.isUnwanted(s, t) && !t.Rules.HasLookup(Do):
 		return ErrUnwanted
-	case t.isParkedWithoutCreate() && slices.ContainsFunc(a.Sagas, func(e *Saga) bool { return before(e, s) && e.blocksLaterEvents() }):
+	case t.isParkedWithoutCreate() && slices.ContainsFunc(a.Sagas, func(e *Saga) bool { return !before(s, e) && e.blocksLaterEvents() }):
 		return ErrBeingUndone
 	case dir == Undo && s.Step(dest, Do).UndoMode.parkReason() != "":
 		return ErrNoUndo

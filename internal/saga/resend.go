@@ -188,7 +188,7 @@ func (a *Aggregate) redo(env Env, s *Saga) (changed bool) {
 		t := s.Step(u.Dest, Do)
 		isForRedo := u.UndoneByRedo || t.UndoMode == UndoNone // a revived saga keeps the undos of its compensation
 		switch {
-		case u.State == Waiting:
+		case u.State == Waiting && a.mayStart(s, u):
 			u.resume(env)
 			changed = true
 		case isForRedo && u.State == Succeeded && t.State == Succeeded && t.Seq == u.Seq:

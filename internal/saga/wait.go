@@ -14,6 +14,7 @@ const (
 	ForHold                             // an operator's decision about a held rejection
 	ForCreate                           // the end of another create, or the decision about its cancel
 	ForCompensation                     // the compensation of a saga
+	ForConflict                         // an operator's decision about a conflicting result
 )
 
 // Wait is one reason why a step cannot start.
@@ -31,6 +32,7 @@ type Wait struct {
 // A do step waits for the steps that it runs after, for earlier events at its destination, and for
 // the compensation of any earlier event. A pivot, or a step that depends on an earlier event, waits
 // until all earlier events have finished. An undo step waits for the undos of later successes.
+// Both wait while a result of the order is disputed; see conflict.go.
 //
 // These are all the ordering rules (G7 and G8). Whatever schedules a step or explains a delay asks
 // Waits. It sees only the loaded sagas, so a step also waits if an omitted one may precede it; see
@@ -51,12 +53,17 @@ func (a *Aggregate) yieldWaits(s *Saga, t *Step, yield func(Wait) bool) bool {
 	case a.isUnwanted(s, t): // it will only be looked up, so the order of calls does not apply
 		return a.yieldEarlierDoubts(s, t, yield)
 	case t.Dir == Do:
-		return s.yieldDependencies(t, yield) && a.yieldHolds(s, t, yield) && a.yieldOwedCalls(s, t, yield) &&
-			a.yieldEarlierEvents(s, t, yield) && a.yieldLostPivot(s, t, yield)
+		return s.yieldDependencies(t, yield) && a.yieldConflicts(t, yield) && a.yieldHolds(s, t, yield) &&
+			a.yieldOwedCalls(s, t, yield) && a.yieldEarlierEvents(s, t, yield) && a.yieldLostPivot(s, t, yield)
 	case s.isForward(): // the undo of a Redo
-		return true
+		return a.yieldConflicts(t, yield)
 	}
-	return yieldLaterUndos(a.undoUnits(), s, t, yield)
+	return a.yieldBeforeUndo(a.undoUnits(), s, t, yield)
+}
+
+// yieldBeforeUndo yields what undo step t of a compensating saga awaits, given all undo units.
+func (a *Aggregate) yieldBeforeUndo(units []undoUnit, s *Saga, t *Step, yield func(Wait) bool) bool {
+	return yieldLaterUndos(units, s, t, yield) && a.yieldConflicts(t, yield)
 }
 
 // yieldDependencies yields the unfinished steps of s that do step t runs after.

@@ -32,9 +32,10 @@ type stepFacts struct {
 
 // blocker is what a step has to wait for before it can start.
 type blocker struct {
-	steps []string  // destinations of the same saga
-	held  bool      // a compensation hold
-	other saga.Wait // another saga of the aggregate, if its Saga is not nil
+	steps    []string   // destinations of the same saga
+	held     bool       // a compensation hold
+	disputed *saga.Saga // a saga with a conflicting result, or nil
+	other    saga.Wait  // another saga of the aggregate, if its Saga is not nil
 }
 
 func isUndo(t sagastore.StepView) bool { return t.Dir == saga.Undo }
@@ -464,6 +465,8 @@ func (b blocker) describe(name string) string {
 	switch {
 	case len(b.steps) > 0:
 		return name + " waits for " + wording.List(b.steps)
+	case b.disputed != nil:
+		return name + " waits for a decision about the conflicting result of the " + b.disputed.EventType + " event"
 	case b.held:
 		return name + " waits for a decision about the undo that is on hold"
 	case b.other.Kind == saga.ForCreate:

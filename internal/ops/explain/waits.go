@@ -1,6 +1,7 @@
 package explain
 
 import (
+	"cmp"
 	"slices"
 
 	"github.com/ebbline/ebb/internal/saga"
@@ -14,6 +15,8 @@ func blockerOf(v sagastore.SagaView, t sagastore.StepView) blocker {
 	var b blocker
 	for w := range v.Aggregate.Waits(v.Saga, t.Step) {
 		switch {
+		case w.Kind == saga.ForConflict:
+			b.disputed = w.Saga
 		case w.Kind == saga.ForHold:
 			b.held = true
 		case w.Saga == v.Saga && w.Step != nil && !slices.Contains(b.steps, w.Step.Dest):
@@ -27,10 +30,11 @@ func blockerOf(v sagastore.SagaView, t sagastore.StepView) blocker {
 
 // next returns the command that explains the other saga that the step waits for, or the zero Fix.
 func (b blocker) next() suggest.Fix {
-	if b.other.Saga == nil || len(b.steps) > 0 {
+	awaited := cmp.Or(b.disputed, b.other.Saga)
+	if awaited == nil || len(b.steps) > 0 {
 		return suggest.Fix{}
 	}
-	return suggest.Run(suggest.Why(b.other.Saga.ID.String()))
+	return suggest.Run(suggest.Why(awaited.ID.String()))
 }
 
 // blockedEvent returns the type of the first later event that waits for step t of v, or "".

@@ -1,5 +1,5 @@
 # A reversed call is no debt until its failure is accepted, so an operator can undo its event, and
-# the conflict still needs action afterward.
+# the undos then wait for the conflict.
 seed: 188
 source: {}
 destinations:

@@ -9,7 +9,7 @@ destinations:
 moves:
   - {move: write, what: placed, order: 28, event: 6}
   - {move: write, what: edited, order: 28, event: 7}
-  - {move: reverse, order: 28, event: 6, at: alpha}
   - {move: act, what: cancel, order: 28, event: 6}
   - {move: write, what: canceled, order: 28, event: 9}
+  - {move: reverse, order: 28, event: 6, at: alpha}
   - {move: act, what: accept-conflict, order: 28, event: 6, at: alpha}
