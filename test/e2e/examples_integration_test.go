@@ -130,8 +130,12 @@ func TestExample_ForwardWebhooks(t *testing.T) {
 	close(respond)
 	sh.Await(forward(own), "200")
 	sh.Await("ebb saga list --json", `…"COMPLETED"…`)
+	polled := api.targets("", "")
+	require.Equal(t, []string{"POST /payments", "GET /payments/pay_1"}, polled)
+
 	require.Equal(t, "200\n", sh.Output(forward(own)), "a repeated webhook")
-	require.Equal(t, []string{"POST /payments", "GET /payments/pay_1"}, api.targets("", ""))
+	testkit.Eventually(t, func() (bool, string) { return len(api.Calls("", "")) > len(polled), "no further poll" })
+	require.Equal(t, append(polled, "GET /payments/pay_1"), api.targets("", ""))
 }
 
 // mysqlRecord returns a record like those of Debezium 3.7's MySQL connector, with the example's configuration.

@@ -10,7 +10,7 @@ import (
 const (
 	CardValid    = "tok_valid"
 	Card3DSecure = "tok_3ds"      // the customer must post to the payment's redirectUrl
-	CardExpiring = "tok_expiring" // the authorization expires before it is captured
+	CardExpiring = "tok_expiring" // the authorization expires before it is captured, and has no webhooks
 	CardClosing  = "tok_closing"  // the card is closed after the capture, so refunds are refused
 )
 
@@ -49,7 +49,9 @@ func (s *Server) createPayment(r *http.Request, body []byte) reply {
 		p.Status = "declined"
 		return s.refuse(p.Reference, http.StatusPaymentRequired, "card_declined")
 	}
-	s.webhooks.send(p.ID)
+	if p.Card != CardExpiring { // a late webhook would reveal the expiry, and open a conflict
+		s.webhooks.send(p.ID)
+	}
 	return success(p)
 }
 
