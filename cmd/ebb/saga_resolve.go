@@ -261,7 +261,8 @@ func (c *sagaAcceptConflictCmd) Run(e *env) error {
 type sagaDismissConflictCmd struct{ stepFlags }
 
 func (sagaDismissConflictCmd) Help() string {
-	return `The step is unchanged, and Ebb sends nothing to correct it. Settle the difference at the destination first.
+	return `The step is unchanged, and Ebb sends nothing to correct it. The order's waiting calls and undos are then
+sent, so settle the difference at the destination first.
 
 Example:
 

@@ -20,6 +20,7 @@ type Aggregate struct {
 	//   - the sagas that the transition applies to
 	//   - sagas that are being compensated, except for those that OmittedUndoSeq stands for
 	//   - completed sagas that need attention or are reopened
+	//   - sagas with an open conflict
 	//   - for each destination, the first other saga whose step there is open and not superseded
 	//   - all creates, if one is open, compensated or being ingested, or CancelLimit is set
 	//   - for a transition that rejects a create or times it out, all sagas, because it undoes the
@@ -42,6 +43,9 @@ type Aggregate struct {
 	// OmittedUndoSeq is zero unless the caller has omitted sagas of the undo queue. None of them has
 	// a higher [Saga.QueuedUndoSeq]. See undo_queue.go.
 	OmittedUndoSeq int64
+	// Rechecks lists the steps that a webhook has named, until a poll has told their state. The
+	// caller stores them, and calls Advance when one ends. See recheck.go.
+	Rechecks []StepID
 	// CancelLimit is the limit of the latest cancel, or zero. Events with a lower version are
 	// canceled. CancelReason is its reason, which is never empty.
 	CancelLimit  int64

@@ -110,8 +110,8 @@ func (a *Aggregate) compensate(env Env) (changed bool) {
 	return changed
 }
 
-// finishCompensation marks a saga that has nothing left to undo as COMPENSATED. A create that still
-// owes a call parks that call instead.
+// finishCompensation marks a saga that has nothing left to undo as COMPENSATED. If the saga is a
+// create that still owes a call, it parks that call and stays COMPENSATING.
 func (a *Aggregate) finishCompensation(env Env, s *Saga) {
 	if slices.ContainsFunc(s.Steps, s.isOwedByCreate) {
 		s.parkCallsOwedByCreate()

@@ -10,8 +10,8 @@ import (
 // needs action.
 //
 // Meanwhile, the order starts no required call and no undo, because any of them may rely on the
-// wrong result. For example, it would capture an authorization that has failed, or refund a debit
-// that has never arrived.
+// wrong result. For example, Ebb could capture a failed authorization, or refund a debit that never
+// arrived.
 //
 // A step that is completed manually while its own request is pending or in doubt has a conflict at
 // once, because Ebb no longer follows that request, and might never hear of its success. The order

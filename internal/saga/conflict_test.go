@@ -175,3 +175,24 @@ func TestConflict_LetsACallInDoubtLearnItsResult(t *testing.T) {
 
 	require.False(t, o.awaitsConflict(placed.Step("seat", Do)))
 }
+
+func TestConflict_PreviewOfAcceptedFailurePromisesNoCall(t *testing.T) {
+	t.Parallel()
+	o, placed := disputeCard(t)
+	o.write(Change, 2, "seat")
+
+	impact, err := o.ApplyWithImpact(o.env, func() error { return o.AcceptFailure(o.env, placed.ID, "card", Do, "failed") })
+	require.NoError(t, err)
+	require.Len(t, impact.Work, 1)
+	require.Equal(t, awaitsAction, impact.Work[0].Manual)
+	o.run(wording.NeedsAction)
+}
+
+func TestConflict_AllowsTheRecordOfManualWork(t *testing.T) {
+	t.Parallel()
+	o := newShopOrder(t)
+	placed := o.write(Create, 1, "card", "seat")
+	o.answer(placed, "card", Do, OutcomeSucceeded)
+	o.OpenConflict(o.env, placed.ID, "card", Do)
+	require.NoError(t, o.ResolveManually(o.env, placed.ID, "seat", Do, UndoPinned, "ticket 7"))
+}

@@ -6,8 +6,8 @@ import "slices"
 // A call with an undo is different, because dropping it equals making and undoing it.
 //
 // Undoing a lifecycle drops the unsent and rejected calls of its later events. An undo may already
-// pay for an owed one, as the refund of a whole charge does for that of a return. But Ebb cannot
-// tell that undo from the release of some stock, so it always asks.
+// cover an owed call. For example, refunding the whole charge covers the refund of a return. But Ebb
+// cannot tell that undo from the release of some stock, so it always asks.
 //
 // The call's saga is first compensated like any other. It then runs again, and its dropped calls
 // park like those of an event that arrives after the cancel. This happens once to each saga, so an
@@ -18,9 +18,9 @@ import "slices"
 // it owes nothing.
 //
 // A create cannot run again, because that would bring its order back. Its dropped call parks after
-// the last undo instead, and the saga stays COMPENSATING until an operator records or skips it. The
-// create owes only the calls whose turn had come. Otherwise, a fee that runs after the payment would
-// stop every order whose card is declined.
+// the last undo instead, and the saga stays COMPENSATING until an operator records or skips it.
+// Nothing else waits for that answer. The create owes a call only if it has made the calls that this
+// one runs after. Otherwise, a fee that follows the payment would stop every declined order.
 //
 // For an owed call that has been made, see repaid_undo.go.
 
@@ -48,8 +48,8 @@ func (s *Saga) isToBeRevived(t *Step) bool {
 	return !s.isAttempt() && isUndoneWithLifecycle && !s.OutlivesCreate && t.isOwed() && t.isDropped()
 }
 
-// isOwedByCreate reports whether t is an owed call that the compensation of create s has dropped
-// after its turn had come. An operator who undoes the create because of t has already decided.
+// isOwedByCreate reports whether the compensation of create s has dropped an owed call t that could
+// have been sent. The call is not owed if an operator has undone the create because of it.
 func (s *Saga) isOwedByCreate(t *Step) bool {
 	if s.Kind != Create || !t.isOwed() || !t.isDropped() || s.Cause == t.Dest {
 		return false
@@ -65,6 +65,11 @@ func (s *Saga) parkCallsOwedByCreate() {
 			t.parkWithoutCreate()
 		}
 	}
+}
+
+// AsksAboutOwnCall reports whether s is an undone create, and its owed call t has parked.
+func (s *Saga) AsksAboutOwnCall(t *Step) bool {
+	return s.State == Compensating && t.isParkedWithoutCreate() && !t.InDoubt()
 }
 
 // isDropped reports whether compensation has ended a do step that is known to have had no effect.

@@ -173,7 +173,7 @@ func TestDroppedCall_OfCreateWaitsForAnAnswer(t *testing.T) {
 			t.Parallel()
 			o, placed := dropFeeOfCreate(t)
 			require.Equal(t, []string{"card"}, o.UndosBeside(placed.Step("payback", Do)))
-			require.ErrorIs(t, o.RetryAndPark(o.env, placed.ID, "payback", Do), ErrBeingUndone)
+			require.ErrorIs(t, o.RetryAndPark(o.env, placed.ID, "payback", Do), ErrAlreadyCompensated)
 
 			cancelByService(o, placed)
 			o.run(wording.NeedsAction)
@@ -181,6 +181,17 @@ func TestDroppedCall_OfCreateWaitsForAnAnswer(t *testing.T) {
 			o.run(wording.Undone)
 		})
 	}
+}
+
+func TestDroppedCall_OfCreateDelaysNothing(t *testing.T) {
+	t.Parallel()
+	o, placed := dropFeeOfCreate(t)
+	o.OpenConflict(o.env, placed.ID, "card", Undo)
+	require.NoError(t, o.AcceptFailure(o.env, placed.ID, "card", Undo, "failed"))
+	o.run(wording.NeedsAction, "undo card")
+
+	o.write(Create, 2, "card")
+	o.run(wording.NeedsAction, "do card")
 }
 
 func TestDroppedCall_OfCreateIsOwedFromItsTurn(t *testing.T) {

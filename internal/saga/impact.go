@@ -41,6 +41,8 @@ type Work struct {
 	NoUndo bool
 	// Manual is the reason that an operator has to act, if any.
 	Manual string
+	// AwaitsConflict reports whether that reason is a conflict, which the step waits for.
+	AwaitsConflict bool
 	// Compensating reports whether the saga is being compensated, or has been.
 	Compensating bool
 	// Blocker is the step that an undo waits for, if that step cannot make progress. A parked do
@@ -54,6 +56,13 @@ type Work struct {
 
 // StaysInEffect reports whether w is a skipped undo whose call is known to be in effect.
 func (w Work) StaysInEffect() bool { return w.isCertain }
+
+// heldByConflict returns w as it is while it waits for a conflict.
+func (w Work) heldByConflict() Work {
+	w.Manual = awaitsConflict
+	w.AwaitsConflict = true
+	return w
+}
 
 // Blocker is a step that holds up compensation. The zero value means that there is none.
 type Blocker struct {
@@ -90,6 +99,10 @@ func (a *Aggregate) ApplyWithImpact(env Env, transition func() error) (Impact, e
 	impact := Impact{Consequences: slices.Concat(a.consequencesSince(env, old), a.attemptsParkedSince(old), a.callsRevivedSince(old))}
 	var added []Work
 	for _, w := range after {
+		isReleasedByAnswer := !w.AwaitsConflict && known[w.heldByConflict()]
+		if isReleasedByAnswer && a.waitsForAction(w) { // an accepted failure parks its step
+			w.Manual = awaitsAction
+		}
 		if !known[w] {
 			added = append(added, w)
 		}
@@ -170,12 +183,18 @@ func (a *Aggregate) withObstacles(outlook []Work, blockers map[Work]Blocker) []W
 	work := slices.Clone(outlook)
 	for i, w := range outlook {
 		work[i].Blocker = blockers[w]
-		s, t := a.findStep(w.Saga, w.Dest, Do)
-		if w.Dir == Do && !w.Compensating && t != nil && t.State == Waiting && a.AwaitedAttention(s) != nil {
+		if a.waitsForAction(w) {
 			work[i].Manual = awaitsAction
 		}
 	}
 	return work
+}
+
+// waitsForAction reports whether w is a call that waits, in a saga that cannot finish without an
+// operator.
+func (a *Aggregate) waitsForAction(w Work) bool {
+	s, t := a.findStep(w.Saga, w.Dest, Do)
+	return w.Dir == Do && !w.Compensating && t != nil && t.State == Waiting && a.AwaitedAttention(s) != nil
 }
 
 // outlook returns the aggregate's outstanding work, assuming that requested compensations start.
@@ -203,7 +222,7 @@ func (a *Aggregate) outlook(env Env) (work []Work, blockers map[Work]Blocker) {
 			if t.CompletedBesideOwnRequest() {
 				work = append(work, Work{Saga: s.ID, Dest: t.Dest, Dir: t.Dir, Manual: checkOwnRequest, Compensating: !s.isForward()})
 			}
-			isLeftToOperator := t.State == Parked && t.Dir == Do && s.isForward() || t.isParkedWithoutCreate()
+			isLeftToOperator := t.State == Parked && t.Dir == Do && s.isForward() || s.AsksAboutOwnCall(t)
 			if t.State.Terminal() || isLeftToOperator {
 				continue
 			}
@@ -255,7 +274,7 @@ func (p undoUnit) blocker() Blocker {
 func (a *Aggregate) workOf(s *Saga, t *Step) Work {
 	w := Work{Saga: s.ID, Dest: t.Dest, Dir: t.Dir, InDoubt: t.InDoubt(), Compensating: !s.isForward(), asleep: t.Asleep}
 	if (t.State == Ready || t.awaitsTurn()) && a.awaitsConflict(t) {
-		w.Manual = awaitsConflict
+		w = w.heldByConflict()
 	}
 	if t.Dir == Do {
 		w.InDoubt = t.InDoubt() || w.Compensating // otherwise it would have been abandoned
@@ -268,7 +287,7 @@ func (a *Aggregate) workOf(s *Saga, t *Step) Work {
 		w.Manual = undoRejected
 	case t.State == Parked:
 		w.Manual = t.Reason
-	case t.State == Waiting && s.State == Compensating && w.Manual == "":
+	case t.State == Waiting && s.State == Compensating && !w.AwaitsConflict:
 		w.Manual = a.whyUndoWillAsk(s, t)
 	}
 	return w

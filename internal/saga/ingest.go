@@ -18,6 +18,9 @@ type Event struct {
 	// OutcomesUntil is the latest time of an outcome that can have reached the service before it wrote
 	// the event, or zero if that is unknown. See [Aggregate.HasRedo].
 	OutcomesUntil Instant
+	// FollowsCanceledCreate is for Join. It is set if the aggregate's cancel covers a stored create,
+	// which has no saga if every destination has missed it.
+	FollowsCanceledCreate bool
 }
 
 // Planned is one destination of an event's plan.
@@ -77,8 +80,13 @@ func (a *Aggregate) enqueue(s *Saga, t *Step) {
 // followsUnmatchedCancel reports whether s is a create, and the aggregate's cancel has canceled
 // none. That cancel may have been meant for s, and written before it by mistake.
 func (a *Aggregate) followsUnmatchedCancel(s *Saga) bool {
+	return s.Kind == Create && a.HasUnmatchedCancel()
+}
+
+// HasUnmatchedCancel reports whether the aggregate has a cancel that covers no create's saga.
+func (a *Aggregate) HasUnmatchedCancel() bool {
 	isCanceledCreate := func(c *Saga) bool { return c.Kind == Create && c.Version < a.CancelLimit }
-	return s.Kind == Create && a.CancelLimit != 0 && !slices.ContainsFunc(a.Sagas, isCanceledCreate)
+	return a.CancelLimit != 0 && !slices.ContainsFunc(a.Sagas, isCanceledCreate)
 }
 
 func (t *Step) parkAsCanceledFirst() {

@@ -31,7 +31,7 @@ func (a *Aggregate) Join(env Env, ev Event, p Planned) error {
 	if a.claimedAfter(s, t) != nil {
 		return ErrSuperseded
 	}
-	a.parkIfEventInQuestion(s, t)
+	a.parkIfEventInQuestion(ev, s, t)
 	s.Steps = append(s.Steps, t)
 
 	// The new step may change the saga's fate. For example, a saga with only notices runs after a
@@ -49,13 +49,13 @@ func (a *Aggregate) Join(env Env, ev Event, p Planned) error {
 
 // parkIfEventInQuestion parks the new step t if an operator has yet to say whether its event should
 // make calls. A replay is no answer to that.
-func (a *Aggregate) parkIfEventInQuestion(s *Saga, t *Step) {
+func (a *Aggregate) parkIfEventInQuestion(ev Event, s *Saga, t *Step) {
 	uncompared := slices.IndexFunc(s.Steps, func(other *Step) bool { return other.Code == ReasonUncompared })
 	asksAboutCancel := slices.ContainsFunc(s.Steps, func(other *Step) bool { return other.Code == ReasonCanceledFirst })
 	switch {
 	case uncompared >= 0:
 		t.park(ReasonUncompared, s.Steps[uncompared].Reason)
-	case asksAboutCancel, a.followsUnmatchedCancel(s) && !s.hasStarted():
+	case asksAboutCancel, a.followsUnmatchedCancel(s) && !ev.FollowsCanceledCreate && !s.hasStarted():
 		t.parkAsCanceledFirst()
 	case a.followsPartialUndo(s):
 		t.parkAfterPartialUndo()

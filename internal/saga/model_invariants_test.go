@@ -40,7 +40,7 @@ func (w *world) eachUnit(f func(p undoUnit, t, u *saga.Step)) {
 		}
 		e := eventIndex(s)
 		for _, d := range w.b.plans[e] {
-			if t := stepOf(s, d, do); t != nil && !undoesLater(s, t) {
+			if t := stepOf(s, d, do); t != nil && !undoesLater(s, t) && !isOwedQuestion(s, t) {
 				f(undoUnit{e, d}, t, undoOf(s, d))
 			}
 		}

@@ -35,6 +35,11 @@ func (w *world) checkDroppedDebts(s *saga.Saga) {
 	}
 }
 
+// isOwedQuestion reports whether t is a call that an undone create has never made, and that only waits for an answer.
+func isOwedQuestion(s *saga.Saga, t *saga.Step) bool {
+	return s.State == saga.Compensating && t.State == saga.Parked && t.Code == saga.ReasonCreateCompensated && !t.InDoubt()
+}
+
 // checkDebtsOfCreate checks that a compensated create has not lost an owed call that it had attempted, unless an operator
 // has undone the create because of that call.
 func (w *world) checkDebtsOfCreate(s *saga.Saga) {

@@ -29,7 +29,7 @@ func (w *world) omitQueued(m action) (omitted []*saga.Saga) {
 	}
 	w.agg.Sagas = slices.DeleteFunc(w.agg.Sagas, func(s *saga.Saga) bool {
 		finished := w.b.spansEvents && s.State == saga.Completed && s.Attention == ""
-		isAlwaysLoaded := s.Kind == saga.Create || s.LacksCall() || s.OutlivesCreate
+		isAlwaysLoaded := s.Kind == saga.Create || s.LacksCall() || s.OutlivesCreate || hasDispute(s)
 		omit := !needed[s] && !isAlwaysLoaded && (s.State == saga.Running || finished)
 		if omit {
 			omitted = append(omitted, s)

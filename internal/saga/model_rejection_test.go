@@ -20,7 +20,8 @@ func countsAsRejected(before, after *saga.Step) bool {
 // wantsNewKey reports whether a retry of t must not reuse its key.
 func wantsNewKey(t *saga.Step) bool {
 	notFound := t.State == saga.Parked && !t.InDoubt() && t.Code == saga.ReasonUnmatched
-	return (isRejected(t) || notFound) && (t.Dir == saga.Undo || t.Seq == 0)
+	mayNameUndoneCall := t.State == saga.Parked && !t.InDoubt() && t.Code == saga.ReasonCreateCompensated && t.Epoch > t.Since
+	return (isRejected(t) || notFound || mayNameUndoneCall) && (t.Dir == saga.Undo || t.Seq == 0)
 }
 
 // renewsAtOnce reports whether t must get a new key when an operator confirms that it had no effect.

@@ -101,7 +101,7 @@ func undoesLater(s *saga.Saga, t *saga.Step) bool {
 
 // isUndoing reports whether s is being compensated, and has a call or an undo to finish before later events.
 func isUndoing(s *saga.Saga) bool {
-	isOpen := func(t *saga.Step) bool { return !t.State.Terminal() && !undoesLater(s, t) }
+	isOpen := func(t *saga.Step) bool { return !t.State.Terminal() && !undoesLater(s, t) && !isOwedQuestion(s, t) }
 	return s.State == saga.Failing || s.State == saga.Compensating && slices.ContainsFunc(s.Steps, isOpen)
 }
 

@@ -31,7 +31,7 @@ func (w *world) transition(m action, finished call) bool {
 		a.Advance(env)
 	case actRetry:
 		return w.applied(w.retryStep(m), saga.ErrSuperseded, saga.ErrNoUndo, saga.ErrUnresolved, saga.ErrUnwanted, saga.ErrOpenConflict,
-			saga.ErrBeingUndone)
+			saga.ErrBeingUndone, saga.ErrAlreadyCompensated)
 	case actResend:
 		return w.applied(a.Resend(env, id, dest, dir), saga.ErrNotSucceeded, saga.ErrCompletedManually)
 	case actRedo:

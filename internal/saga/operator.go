@@ -18,8 +18,7 @@ var (
 	// ErrBeingUndone is returned by Retry for a call that has outlived its create, until the
 	// earlier events have been undone. The call would only wait for that, and then find its
 	// authorization released. An operator who needs the money must collect it at the provider first.
-	// An undone create can never send a call of its own.
-	ErrBeingUndone = errors.New("the call cannot be sent while its own event or an earlier one is being undone")
+	ErrBeingUndone = errors.New("the call cannot be sent while the earlier events of its order are being undone")
 	// ErrSuperseded is returned by Retry and Join if a later event has already been sent to the
 	// destination.
 	ErrSuperseded = errors.New("step is superseded by a later event")
@@ -49,8 +48,8 @@ var (
 	// leave the order with neither.
 	ErrIrreversible = errors.New("the event has made a call that cannot be undone, so undoing its other calls would leave the order " +
 		"incomplete; write an event that corrects it, or cancel the order if it still stands")
-	// ErrAlreadyCompensated is returned by Compensate and Join if compensation is in progress or
-	// has finished.
+	// ErrAlreadyCompensated is returned by Compensate, Join and Retry if compensation is in progress
+	// or has finished.
 	ErrAlreadyCompensated = errors.New("the steps are already being undone, or have been")
 )
 
@@ -81,8 +80,10 @@ func (a *Aggregate) Retry(env Env, id ID, dest string, dir Direction) error {
 		return ErrUnresolved
 	case a.isUnwanted(s, t) && !t.Rules.HasLookup(Do):
 		return ErrUnwanted
-	case t.isParkedWithoutCreate() && slices.ContainsFunc(a.Sagas, func(e *Saga) bool { return !before(s, e) && e.blocksLaterEvents() }):
+	case t.isParkedWithoutCreate() && slices.ContainsFunc(a.Sagas, func(e *Saga) bool { return before(e, s) && e.blocksLaterEvents() }):
 		return ErrBeingUndone
+	case s.AsksAboutOwnCall(t):
+		return ErrAlreadyCompensated
 	case dir == Undo && s.Step(dest, Do).UndoMode.parkReason() != "":
 		return ErrNoUndo
 	}
@@ -180,7 +181,7 @@ func (a *Aggregate) ResolveManually(env Env, id ID, dest string, dir Direction, 
 	isSecondCreate := s.Kind == ExtraCreate || a.liveCreateBeside(s) != nil
 	parkedBeforeItsTurn := isSecondCreate || t.Code.ParksWholeEvent() || t.Code.LacksBasis() || t.Code == ReasonWrittenDuringRedo
 	isOpenUndo := dir == Undo && !t.EffectRemains
-	if (t.State == Ready || parkedBeforeItsTurn || isOpenUndo) && !a.mayStart(s, t) {
+	if (t.State == Ready || parkedBeforeItsTurn || isOpenUndo) && !a.isNextInOrder(s, t) {
 		return ErrOutOfOrder
 	}
 	if !s.acceptsSuccess(t) {

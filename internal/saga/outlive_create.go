@@ -298,7 +298,7 @@ func (a *Aggregate) StrandedCalls() []StrandedCall {
 			}
 			for _, name := range s.EarlierDependencies(t) {
 				earlier, basis, _ := a.EarlierSuccess(s, name) // nil after an error
-				if basis == nil || !earlier.State.BeingCompensated() || basis.UndoMode == UndoNone {
+				if basis == nil || !earlier.State.BeingCompensated() || basis.UndoMode == UndoNone || basis.isDisputed() {
 					continue
 				}
 				undo := earlier.undoOf(basis)

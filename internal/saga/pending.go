@@ -212,12 +212,14 @@ func (s *Saga) UndoesLater(t *Step) bool {
 }
 
 // blocksLaterEvents reports whether the saga is being compensated, and has more left to do than to
-// wait for the steps that it undoes later.
+// wait for the steps that it undoes later, or for the answer about an owed call.
 func (s *Saga) blocksLaterEvents() bool {
 	if s.State != Compensating {
 		return s.State == Failing
 	}
-	return slices.ContainsFunc(s.Steps, func(t *Step) bool { return s.delaysCompensation(t) && !s.UndoesLater(t) })
+	return slices.ContainsFunc(s.Steps, func(t *Step) bool {
+		return s.delaysCompensation(t) && !s.UndoesLater(t) && !s.AsksAboutOwnCall(t)
+	})
 }
 
 // emitPending publishes that step t has become pending, unless the service can no longer act on

@@ -4,8 +4,27 @@ import "slices"
 
 // A request can fail after it has succeeded, or succeed after it has ended in another way. A webhook
 // that has only its ID therefore causes a recheck, which polls a request that is no longer pending.
-// A recheck is no attempt of the step, and delays nothing. It is kept until Ebb knows whether the
-// record still holds, and a contradiction goes to Deliver.
+// A recheck is no attempt of the step. It is kept until Ebb knows whether the record still holds,
+// and a contradiction goes to Deliver.
+//
+// Only the undo of the named call waits for a recheck. A shop that hears of a failed payment will
+// forward the webhook and cancel the order at once, and the refund must not overtake the poll. The
+// order's calls go on, because most webhooks only repeat what Ebb knows.
+
+// StepID identifies a step of an aggregate.
+type StepID struct {
+	Saga ID
+	Dest string
+	Dir  Direction
+}
+
+// yieldRecheck yields the call that step u of s undoes, if that call has a recheck.
+func (a *Aggregate) yieldRecheck(s *Saga, u *Step, yield func(Wait) bool) bool {
+	if u.hasAttemptInDoubt() || !slices.Contains(a.Rechecks, StepID{s.ID, u.Dest, Do}) {
+		return true
+	}
+	return yield(Wait{Kind: ForRecheck, Saga: s})
+}
 
 // NamedRequest is what a step's calls tell about the request that a webhook has named.
 type NamedRequest struct {
@@ -27,8 +46,6 @@ type Recheck struct {
 	Mentions []Mention
 	// Epoch is that of the step before the poll.
 	Epoch int64
-	// HasWaited is set if an earlier poll has had no answer, or the first one was overdue.
-	HasWaited bool
 }
 
 // Mention is another step of the aggregate whose request has the vendor ID of a recheck, and that
@@ -41,8 +58,10 @@ type Mention struct {
 	Succeeded bool
 	// OnlyID is set if the request has no query, and no field besides the ID, such as an amount.
 	OnlyID bool
-	// ShowsRejection is set if its response is the rechecked record, in a state that the poll rejects.
-	ShowsRejection bool
+	// ReturnsRecord is set if its response is the rechecked record. Shows is then the outcome that
+	// the poll would give that response, or zero if it has no rules.
+	ReturnsRecord bool
+	Shows         Outcome
 }
 
 // RecheckVerdict is what becomes of a recheck after a poll.
@@ -82,9 +101,7 @@ func (s *Saga) mayBeUndone(t *Step) bool {
 
 // JudgeRecheck decides what a poll means for request r of step t, and says why. It changes nothing.
 func (a *Aggregate) JudgeRecheck(s *Saga, t *Step, r NamedRequest, poll Recheck) (RecheckVerdict, string) {
-	// An undo that began before the first poll could answer would have excluded the webhook too, had
-	// that come a moment later. Once a recheck has had to wait, an undo no longer ends it.
-	if !poll.HasWaited && !s.NeedsRecheck(t, r) {
+	if !s.NeedsRecheck(t, r) { // for example, an operator has undone the call manually
 		return RecheckEnds, "no longer needed"
 	}
 
@@ -98,9 +115,11 @@ func (a *Aggregate) JudgeRecheck(s *Saga, t *Step, r NamedRequest, poll Recheck)
 		case !r.Stale && other.Seq != 0 && other.Seq < t.Seq: // it came first, so the ID is a reference of the order
 		case !m.Succeeded:
 			unfinished = m.Dest
-		case (poll.Unmatched || poll.Outcome == OutcomePending) && !other.IsNotice():
-			return RecheckEnds, "the state is not final, but follows a call to " + m.Dest
-		case poll.Outcome == OutcomeRejected && m.ShowsRejection,
+		case poll.Unmatched && !other.IsNotice():
+			return RecheckEnds, "the state matches no rule, but follows a call to " + m.Dest
+		case poll.Outcome == OutcomePending && m.Shows == OutcomePending:
+			return RecheckEnds, "a call to " + m.Dest + " has left it in this state"
+		case poll.Outcome == OutcomeRejected && m.Shows == OutcomeRejected,
 			poll.Outcome == OutcomeRejected && m.OnlyID && e != s && e.replaces(t, other):
 			return RecheckEnds, "a call to " + m.Dest + " has voided it"
 		}
@@ -122,8 +141,25 @@ func (a *Aggregate) JudgeRecheck(s *Saga, t *Step, r NamedRequest, poll Recheck)
 	return RecheckDelivers, ""
 }
 
-// replaces reports whether s has the form of an edit that replaces call t: it has called the same
-// destination again, and void is an owed call to another one.
+// CallsThatShareFailure returns the later calls that have returned the record of call t, which the
+// poll reports as failed. For example, a capture returns the payment of its authorization. If only
+// the authorization were made again, the order would read Completed with nothing captured.
+func (a *Aggregate) CallsThatShareFailure(t *Step, r NamedRequest, poll Recheck) []StepID {
+	if t.Dir != Do || r.Stale || poll.Outcome != OutcomeRejected {
+		return nil
+	}
+	var calls []StepID
+	for _, m := range poll.Mentions {
+		e, other := a.findStep(m.Saga, m.Dest, m.Dir)
+		if other != nil && m.ReturnsRecord && other.isRequired() && other.State == Succeeded && other.Seq > t.Seq && !e.mayBeUndone(other) {
+			calls = append(calls, StepID{m.Saga, m.Dest, m.Dir})
+		}
+	}
+	return calls
+}
+
+// replaces reports whether s looks like an edit that replaces call t. Such an edit calls the
+// destination of t again, and void is its owed call to another destination.
 func (s *Saga) replaces(t, void *Step) bool {
 	if !void.isOwed() {
 		return false

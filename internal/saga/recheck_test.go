@@ -1,9 +1,12 @@
 package saga
 
 import (
+	"slices"
 	"testing"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/ebbline/ebb/internal/wording"
 )
 
 func TestNeedsRecheck_UntilTheUndoMayTakeEffect(t *testing.T) {
@@ -55,6 +58,8 @@ func TestJudgeRecheck(t *testing.T) {
 	withAmount := Mention{Succeeded: true}
 	onlyID := Mention{Succeeded: true, OnlyID: true}
 	failed := func(m []Mention) Recheck { return Recheck{Outcome: OutcomeRejected, Mentions: m} }
+	returns := func(shows Outcome) Mention { return Mention{Succeeded: true, ReturnsRecord: true, Shows: shows} }
+	pending := func(m []Mention) Recheck { return Recheck{Outcome: OutcomePending, Mentions: m} }
 	unmatched := func(m []Mention) Recheck { return Recheck{Outcome: OutcomeUnknown, Unmatched: true, Mentions: m} }
 	for _, c := range []struct {
 		name string
@@ -65,7 +70,8 @@ func TestJudgeRecheck(t *testing.T) {
 	}{
 		{"same result", placed, pay, Recheck{Outcome: OutcomeSucceeded}, RecheckEnds},
 		{"pending", placed, pay, Recheck{Outcome: OutcomePending}, RecheckWaits},
-		{"pending after a capture", placed, pay, Recheck{Outcome: OutcomePending, Mentions: by(edited, "capture", onlyID)}, RecheckEnds},
+		{"pending after a refund", placed, pay, pending(by(returned, "refund", withAmount)), RecheckWaits},
+		{"pending as a capture has left it", placed, pay, pending(by(edited, "capture", returns(OutcomePending))), RecheckEnds},
 		{"no answer", placed, pay, Recheck{Outcome: OutcomeUnknown}, RecheckWaits},
 		{"no poll", placed, pay, Recheck{Outcome: OutcomeParked}, RecheckWaits},
 		{"failure", placed, pay, failed(nil), RecheckDelivers},
@@ -83,12 +89,34 @@ func TestJudgeRecheck(t *testing.T) {
 		{"notice of an edit", placed, pay, failed(by(edited, "mail", onlyID)), RecheckDelivers},
 		{"capture of an edit", placed, pay, failed(by(edited, "capture", onlyID)), RecheckDelivers},
 		{"refund of a return", placed, pay, failed(by(returned, "refund", onlyID)), RecheckDelivers},
-		{"void that returns it", placed, pay, failed(by(returned, "refund", Mention{Succeeded: true, ShowsRejection: true})), RecheckEnds},
+		{"void that returns it", placed, pay, failed(by(returned, "refund", returns(OutcomeRejected))), RecheckEnds},
 
-		{"undo before the first poll", undone, undone.Steps[0], failed(nil), RecheckEnds},
-		{"undo while it waits", undone, undone.Steps[0], Recheck{Outcome: OutcomeRejected, HasWaited: true}, RecheckDelivers},
+		{"undone meanwhile", undone, undone.Steps[0], failed(nil), RecheckEnds},
 	} {
 		got, _ := a.JudgeRecheck(c.saga, c.step, NamedRequest{}, c.poll)
 		require.Equal(t, c.want, got, c.name)
 	}
+
+	mentions := slices.Concat(
+		by(placed, "stock", returns(OutcomeSucceeded)), by(edited, "mail", returns(OutcomeSucceeded)), by(returned, "refund", withAmount),
+		by(edited, "capture", returns(OutcomeUnmatched)), by(undone, "fee", returns(OutcomeSucceeded)),
+	)
+	require.Equal(t, []StepID{{edited.ID, "capture", Do}}, a.CallsThatShareFailure(pay, NamedRequest{}, failed(mentions)))
+	require.Empty(t, a.CallsThatShareFailure(pay, NamedRequest{Stale: true}, failed(mentions)))
+}
+
+func TestRecheck_DelaysOnlyTheUndoOfItsCall(t *testing.T) {
+	t.Parallel()
+	o := newShopOrder(t)
+	placed := o.write(Create, 1, "points", "card")
+	o.run(wording.Completed, "do points", "do card")
+	o.Rechecks = []StepID{{placed.ID, "card", Do}}
+	o.write(Change, 2, "seat")
+	o.run(wording.Completed, "do seat")
+
+	o.Cancel(o.env, CancelLimit(3), "canceled")
+	o.run(wording.InProgress, "undo seat")
+	o.Rechecks = nil
+	o.Advance(o.env)
+	o.run(wording.Undone, "undo card", "undo points")
 }

@@ -119,11 +119,13 @@ func (s *Saga) hasHeldStep() bool {
 }
 
 // NeedsNewKey reports whether a retry of the step is a new request with a new key, because the
-// destination has answered the current one, which had no effect, and may replay that answer. A
-// resent success keeps its key, which is all that prevents a second effect.
+// destination has answered the current one, which had no effect, and may replay that answer. So is
+// that of a call whose order was undone after an attempt, because its request may name a call that
+// has been undone. A resent success keeps its key, which is all that prevents a second effect.
 func (t *Step) NeedsNewKey() bool {
 	answered := t.hasRejection() || t.State == Parked && t.Unmatched() || t.hasReplayedError()
-	return answered && !t.InDoubt() && !t.IsResent()
+	isOutdated := t.isParkedWithoutCreate() && t.Epoch > t.Since
+	return (answered || isOutdated) && !t.InDoubt() && !t.IsResent()
 }
 
 // hasReplayedError reports whether the step has used up its attempts on a server error, from a

@@ -5,8 +5,8 @@ import (
 	"strings"
 )
 
-// An undo may pay back what an owed call already has. For example, a return is paid as store
-// credit, and a cancel then refunds the whole charge.
+// An undo may return money that an owed call has already returned. For example, a return is paid as
+// store credit, and a cancel then refunds the whole charge.
 //
 // An owed call that reads the earlier call's response is taken to act on that call, as a partial
 // refund names its charge. The destination then knows what is left to undo. One that only runs
@@ -15,8 +15,8 @@ import (
 //
 // If the undo comes first, as when an operator undoes a shipment, the owed call parks instead.
 
-// MayRepayTwice reports whether an undo or an owed call may come up that the other has already paid
-// for. That can be in any saga, so all must be loaded.
+// MayRepayTwice reports whether an undo and an owed call may return the same money. They can be in
+// any sagas, so all must be loaded.
 func (a *Aggregate) MayRepayTwice() bool {
 	isEither := func(t *Step) bool {
 		return len(t.Rules.AfterUnread) > 0 || slices.ContainsFunc(a.Policy.UnreadDependencies, t.isNamed)

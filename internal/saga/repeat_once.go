@@ -52,7 +52,8 @@ func (a *Aggregate) DoubtOnce(ev Event, compare ComparePayloads) error {
 	return a.doubtOnceChange(original)
 }
 
-// doubtOnceCreate takes a create for a repeat if an earlier one has its payload, or stands.
+// doubtOnceCreate treats a create as a repeat if an earlier create has the same payload or still
+// stands.
 //
 // For example, a card is declined, and the customer enters another. Ignoring that row would lose the
 // order. But it may also be a copy with a new timestamp, and the customer may have left.

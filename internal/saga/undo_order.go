@@ -13,7 +13,7 @@ type undoUnit struct {
 }
 
 // undoUnits returns a unit for every do step of every saga that is being compensated, except for
-// the steps that are undone later.
+// the steps that are undone later, and the owed calls that have parked.
 func (a *Aggregate) undoUnits() []undoUnit {
 	var out []undoUnit
 	for _, s := range a.Sagas {
@@ -21,7 +21,7 @@ func (a *Aggregate) undoUnits() []undoUnit {
 			continue
 		}
 		for _, t := range s.Steps {
-			if t.Dir == Do && !s.UndoesLater(t) {
+			if t.Dir == Do && !s.UndoesLater(t) && !s.AsksAboutOwnCall(t) {
 				out = append(out, undoUnit{s, t, s.undoOf(t)})
 			}
 		}

@@ -15,6 +15,7 @@ const (
 	ForCreate                           // the end of another create, or the decision about its cancel
 	ForCompensation                     // the compensation of a saga
 	ForConflict                         // an operator's decision about a conflicting result
+	ForRecheck                          // the poll that a webhook has caused
 )
 
 // Wait is one reason why a step cannot start.
@@ -32,7 +33,8 @@ type Wait struct {
 // A do step waits for the steps that it runs after, for earlier events at its destination, and for
 // the compensation of any earlier event. A pivot, or a step that depends on an earlier event, waits
 // until all earlier events have finished. An undo step waits for the undos of later successes.
-// Both wait while a result of the order is disputed; see conflict.go.
+// Both wait while a result of the order is disputed (conflict.go), and an undo waits for a recheck of
+// its call (recheck.go).
 //
 // These are all the ordering rules (G7 and G8). Whatever schedules a step or explains a delay asks
 // Waits. It sees only the loaded sagas, so a step also waits if an omitted one may precede it; see
@@ -43,6 +45,12 @@ func (a *Aggregate) Waits(s *Saga, t *Step) iter.Seq[Wait] {
 
 // mayStart reports whether Waits yields nothing.
 func (a *Aggregate) mayStart(s *Saga, t *Step) bool { return a.yieldWaits(s, t, stopAtFirst) }
+
+// isNextInOrder reports whether Waits yields no step or saga that must finish before t. A doubt
+// about a result stops only Ebb's own requests, and not the record of an operator's work.
+func (a *Aggregate) isNextInOrder(s *Saga, t *Step) bool {
+	return a.yieldWaits(s, t, func(w Wait) bool { return w.Kind == ForConflict || w.Kind == ForRecheck })
+}
 
 func stopAtFirst(Wait) bool { return false }
 
@@ -56,14 +64,14 @@ func (a *Aggregate) yieldWaits(s *Saga, t *Step, yield func(Wait) bool) bool {
 		return s.yieldDependencies(t, yield) && a.yieldConflicts(t, yield) && a.yieldHolds(s, t, yield) &&
 			a.yieldOwedCalls(s, t, yield) && a.yieldEarlierEvents(s, t, yield) && a.yieldLostPivot(s, t, yield)
 	case s.isForward(): // the undo of a Redo
-		return a.yieldConflicts(t, yield)
+		return a.yieldConflicts(t, yield) && a.yieldRecheck(s, t, yield)
 	}
 	return a.yieldBeforeUndo(a.undoUnits(), s, t, yield)
 }
 
 // yieldBeforeUndo yields what undo step t of a compensating saga awaits, given all undo units.
 func (a *Aggregate) yieldBeforeUndo(units []undoUnit, s *Saga, t *Step, yield func(Wait) bool) bool {
-	return yieldLaterUndos(units, s, t, yield) && a.yieldConflicts(t, yield)
+	return yieldLaterUndos(units, s, t, yield) && a.yieldConflicts(t, yield) && a.yieldRecheck(s, t, yield)
 }
 
 // yieldDependencies yields the unfinished steps of s that do step t runs after.

@@ -39,6 +39,7 @@ var frozen = map[string]string{
 	"ebb/migrations/0019_undone_orders_stay.sql":     "17cbe787a9bbcd6d",
 	"ebb/migrations/0020_declined_rows.sql":          "ba1ce098feed87cc",
 	"ebb/migrations/0021_cancel_basis.sql":           "04e1c465997d8169",
+	"ebb/migrations/0022_open_conflicts.sql":         "46446d221080c3d2",
 	"orders/migrations/0001_orders.sql":              "0c107a1054ea7a05",
 	"orders/migrations/0002_schemas.sql":             "17b4a317050a6905",
 	"orders/migrations/0003_schemas_by_registry.sql": "4e7651c47ecf2502",

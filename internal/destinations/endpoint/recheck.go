@@ -112,11 +112,16 @@ func (e *Endpoint) findMentions(ctx context.Context, t target, accepted render.R
 		if !mentions(address, id) && !mentions(address, url.PathEscape(id)) && !mentions(body, id) {
 			continue
 		}
-		found = append(found, saga.Mention{
-			Saga: other.Saga, Dest: other.Dest, Dir: other.Dir, Succeeded: other.Succeeded,
-			OnlyID:         !strings.Contains(address, "?") && hasOnly(in.Request.Body, id),
-			ShowsRejection: t.showsRejection(accepted, storedExchange(other.Response).Response),
-		})
+		m := saga.Mention{Saga: other.Saga, Dest: other.Dest, Dir: other.Dir, Succeeded: other.Succeeded}
+		m.OnlyID = !strings.Contains(address, "?") && hasOnly(in.Request.Body, id)
+		response := storedExchange(other.Response).Response
+		m.ReturnsRecord = t.vendorID(httpcall.Exchange{Response: response, Complete: true}) == id
+		if m.ReturnsRecord && t.poll() != nil {
+			scope := t.pollScope(accepted)
+			scope.Response = response
+			m.Shows = classifyRecheck(t.poll(), scope).Outcome
+		}
+		found = append(found, m)
 	}
 	return found, nil
 }
@@ -133,16 +138,6 @@ func hasOnly(body []byte, id string) bool {
 		}
 	}
 	return true
-}
-
-// showsRejection reports whether the response to another call is the record of t, and the poll would take it for a rejection.
-func (t target) showsRejection(accepted, response render.Response) bool {
-	if t.poll() == nil || t.vendorID(httpcall.Exchange{Response: response, Complete: true}) != t.Recheck.VendorID {
-		return false
-	}
-	scope := t.pollScope(accepted)
-	scope.Response = response
-	return classifyRecheck(t.poll(), scope).Outcome == saga.OutcomeRejected
 }
 
 // mentions reports whether text has id as a whole word, so that pay_1 is not found in pay_12.

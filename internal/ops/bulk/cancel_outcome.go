@@ -94,7 +94,7 @@ func cancelOutcomeOf(a *saga.Aggregate, create *saga.Saga) cancelOutcome {
 	}
 	outcome := cancelOutcome{state: "RELEASED", blocked: !due && !parked}
 	switch {
-	case create.State == saga.Compensated:
+	case create.State == saga.Compensated, !due && slices.ContainsFunc(create.Steps, create.AsksAboutOwnCall):
 		outcome.state = "SUCCEEDED"
 	case create.PendingDecision != "":
 		outcome.state = "FAILED"

@@ -134,6 +134,8 @@ func (p *planner) describeItem(r sagastore.Released) PlannedStep {
 		entry.Reason = reasonUnsafeResend
 	case p.repeatsCreate(r):
 		entry.Reason = reasonExtraCreate
+	case slices.ContainsFunc(r.Impact.Work, func(w saga.Work) bool { return p.describes(r, w) && w.AwaitsConflict }):
+		entry.Reason = "it is sent once you have accepted or dismissed the conflicting result"
 	case r.DropsPending:
 		entry.Reason = r.Dest + " has accepted the request and may still process it, but Ebb counts it as not processed; first cancel it there"
 	case p.resolves() && r.Dir == saga.Undo:

@@ -228,7 +228,8 @@ func ConflictActions(v sagastore.SagaView, t *saga.Step, c *sagastore.Conflict) 
 		title, description := stepWords{saga: v.Saga, step: t}.acceptance(c.Outcome)
 		add(AcceptConflict, title, description, suggest.AcceptConflict)
 	}
-	description := "Ebb keeps the recorded result. First reconcile the conflicting result with " + t.Dest + "."
+	description := "Ebb keeps the recorded result, and sends the calls and undos that have waited. " +
+		"First reconcile the conflicting result with " + t.Dest + "."
 	if c == nil && t.CompletedBesideOwnRequest() {
 		description = "Ebb keeps the recorded result. First check Ebb's own request at " + t.Dest +
 			". Cancel it if it is open, or reverse it if it has succeeded."

@@ -279,6 +279,8 @@ func (x *explainer) retryCondition(t sagastore.StepView) string {
 		return "the old conditions should decide it, or you have replayed the event to the added destinations"
 	case t.Code == saga.ReasonConditionFalse:
 		return "you have corrected the condition in the file"
+	case t.Code == saga.ReasonCreateCompensated && len(t.Rules.After) > len(t.Rules.AfterUnread):
+		return "Ebb should send it anyway, and its request reads no call that has been undone"
 	case x.leadsWithRetry(t):
 		return "it can"
 	}
@@ -291,6 +293,8 @@ func (x *explainer) skipCondition(t sagastore.StepView) string {
 		return t.Dest + " still has the result from before the resend"
 	case x.allows(t, StopUndo):
 		return x.skipAloneCondition(t)
+	case x.saga.AsksAboutOwnCall(t.Step):
+		return "it is not owed, or you write it off"
 	case t.Dir == saga.Undo:
 		return "you give up on it, and " + t.Dest + " may stay in effect"
 	case t.InDoubt() && x.mayNeverSucceed(t):

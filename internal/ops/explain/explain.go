@@ -118,6 +118,7 @@ func (x *explainer) factsOf(t sagastore.StepView) stepFacts {
 	f := stepFacts{StepView: t, labels: x.Words.Labels[t.Dest], now: now.Time(), stall: x.stallOf(t)}
 	f.nextIsLookup = t.State == saga.Resolving && t.Rules.HasLookup(t.Dir)
 	f.missingUndoValue = x.missingUndoValue(t)
+	f.ownEventUndone = x.saga.AsksAboutOwnCall(t.Step)
 	f.nextIsAbort = x.saga.NextIsAbort(t.Step)
 	f.overdue = t.State == saga.Expected && x.saga.Attention != "" && t.ExpectBy != 0 && t.ExpectBy <= now
 	if t.State == saga.Waiting {

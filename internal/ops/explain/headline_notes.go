@@ -48,6 +48,9 @@ func Notes(sagas ...sagastore.SagaView) []string {
 	}
 	notes = append(notes, scheduledCallNote(sagas, step))
 	notes = append(notes, leftPendingNotes(sagas)...)
+	for _, step := range v.Aggregate.Rechecks {
+		notes = append(notes, "Ebb has yet to check a webhook from "+step.Dest+", which may report another result")
+	}
 	notes = append(notes, missingCallNotes(sagas, v)...)
 	notes = append(notes, repeatsNote(sagas, v))
 	return slices.DeleteFunc(notes, func(note string) bool { return note == "" })

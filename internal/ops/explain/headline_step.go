@@ -16,8 +16,9 @@ import (
 // stepFacts is everything that a step's headline depends on. Its Failure must be masked.
 type stepFacts struct {
 	sagastore.StepView
-	labels wording.Labels
-	now    time.Time
+	ownEventUndone bool // see saga.Saga.AsksAboutOwnCall
+	labels         wording.Labels
+	now            time.Time
 	// stall is why calls to the destination are stalled, or nil.
 	stall *Stall
 	// blocker applies to a WAITING step.
@@ -32,10 +33,11 @@ type stepFacts struct {
 
 // blocker is what a step has to wait for before it can start.
 type blocker struct {
-	steps    []string   // destinations of the same saga
-	held     bool       // a compensation hold
-	disputed *saga.Saga // a saga with a conflicting result, or nil
-	other    saga.Wait  // another saga of the aggregate, if its Saga is not nil
+	steps     []string   // destinations of the same saga
+	held      bool       // a compensation hold
+	rechecked bool       // the poll that a webhook has caused
+	disputed  *saga.Saga // a saga with a conflicting result, or nil
+	other     saga.Wait  // another saga of the aggregate, if its Saga is not nil
 }
 
 func isUndo(t sagastore.StepView) bool { return t.Dir == saga.Undo }
@@ -206,6 +208,9 @@ func (f stepFacts) obstacle(code saga.ReasonCode) wording.Headline {
 	case saga.ReasonUncompared:
 		return say("Possible repeat", "The event has not been sent, because Ebb cannot tell whether it repeats an earlier one")
 	case saga.ReasonCreateCompensated:
+		if f.ownEventUndone {
+			return say(f.title("may still be owed"), "Its event was undone before "+name+" succeeded")
+		}
 		return say(f.title("may still be owed"), "The event that "+name+" builds on was undone")
 	case saga.ReasonDependencyGivenUp:
 		return say(f.title("depends on a given-up call"), name+" runs after "+f.CodeArg+", which an operator gave up on")
@@ -467,6 +472,8 @@ func (b blocker) describe(name string) string {
 		return name + " waits for " + wording.List(b.steps)
 	case b.disputed != nil:
 		return name + " waits for a decision about the conflicting result of the " + b.disputed.EventType + " event"
+	case b.rechecked:
+		return name + " waits until Ebb has checked a webhook about its call"
 	case b.held:
 		return name + " waits for a decision about the undo that is on hold"
 	case b.other.Kind == saga.ForCreate:

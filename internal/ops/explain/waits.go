@@ -17,6 +17,8 @@ func blockerOf(v sagastore.SagaView, t sagastore.StepView) blocker {
 		switch {
 		case w.Kind == saga.ForConflict:
 			b.disputed = w.Saga
+		case w.Kind == saga.ForRecheck:
+			b.rechecked = true
 		case w.Kind == saga.ForHold:
 			b.held = true
 		case w.Saga == v.Saga && w.Step != nil && !slices.Contains(b.steps, w.Step.Dest):

@@ -45,6 +45,7 @@ type load struct {
 	revision      int64
 	paused        []string
 	backlogged    []string
+	hasRechecks   bool        // in any aggregate
 	rows          []loadedRow // unordered; sorting here is cheaper than sorting 50-column rows in PostgreSQL
 	sagas         map[saga.ID]loadedRow
 	cancelMarkers []loadedCancelMarker
@@ -81,7 +82,7 @@ const (
 	// load all earlier successes.
 	snapshotSQL = `SELECT clock_timestamp(), 0::bigint, ` + settingSQL
 	settingSQL  = revisionSQL + `, ARRAY(SELECT name FROM ebb.paused_destinations),
-	ARRAY(SELECT destination FROM ebb.backpressure WHERE until > statement_timestamp())`
+	ARRAY(SELECT destination FROM ebb.backpressure WHERE until > statement_timestamp()), EXISTS (SELECT FROM ebb.rechecks)`
 
 	// activeCondition matches the index sagas_active.
 	activeCondition = `(state IN ('RUNNING', 'FAILING', 'COMPENSATING') OR attention <> '' OR reopened
@@ -148,6 +149,10 @@ JOIN ebb.steps t ON t.saga_id = s.id`
 		SELECT id FROM ebb.sagas WHERE (aggregate_type, aggregate_id) = (k.t, k.i) AND (lacks_call OR outlives_create) OFFSET 0
 	) AS s
 	UNION
+	SELECT disputed.saga_id FROM k CROSS JOIN LATERAL (
+		SELECT saga_id FROM ebb.steps WHERE queue_id = k.i AND queue_type = k.t AND conflict = 'open' OFFSET 0
+	) AS disputed
+	UNION
 	SELECT head.saga_id FROM k
 	CROSS JOIN LATERAL (SELECT DISTINCT name FROM ebb.destinations WHERE aggregate = k.t) AS d
 	CROSS JOIN LATERAL (
@@ -178,7 +183,9 @@ JOIN ebb.steps t ON t.saga_id = s.id`
 // loaded partially, and the rest in full.
 func (u *unitOfWork) queueLoad(b *pgx.Batch, now string) *load {
 	l := &load{few: map[Key]map[saga.ID]bool{}, sagas: map[saga.ID]loadedRow{}}
-	b.Queue(now).QueryRow(func(row pgx.Row) error { return row.Scan(&l.now, &l.seq, &l.revision, &l.paused, &l.backlogged) })
+	b.Queue(now).QueryRow(func(row pgx.Row) error {
+		return row.Scan(&l.now, &l.seq, &l.revision, &l.paused, &l.backlogged, &l.hasRechecks)
+	})
 	if len(u.keys) == 0 {
 		return l
 	}
@@ -301,6 +308,11 @@ func (u *unitOfWork) finish(ctx context.Context, l *load) error {
 		}
 	}
 	u.assemble(l)
+	if l.hasRechecks { // most transactions save this round trip
+		if err := u.loadRechecks(ctx); err != nil {
+			return err
+		}
+	}
 	u.env.Reported = u.conflictReports(ctx)
 	u.env.OnHold = u.holdCheck(ctx)
 	for _, k := range u.keys {

@@ -15,6 +15,7 @@ func (o *Operator) JoinAll(ctx context.Context, steps []SelectedStep, limit int,
 		ev := saga.Event{ID: p.Saga}
 		if found := a.Find(p.Saga); found != nil {
 			ev.Type = found.EventType
+			ev.Kind = found.Kind
 		} else if err := u.loadStoredEvent(ctx, Key{a.Type, a.Key}, &ev); err != nil {
 			return err
 		}
@@ -28,8 +29,32 @@ func (o *Operator) JoinAll(ctx context.Context, steps []SelectedStep, limit int,
 		if err != nil {
 			return err
 		}
+		ev.FollowsCanceledCreate, err = u.followsCanceledCreate(ctx, a, ev)
+		if err != nil {
+			return err
+		}
 		return a.Replay(u.env, ev, f, files)
 	})
+}
+
+// canceledCreateSQL finds a create below version $3 that precedes the event $4. No index has the events of an aggregate, so
+// it reads the source's creates backward from that event.
+const canceledCreateSQL = `SELECT (
+	SELECT id FROM ebb.events
+	WHERE aggregate_type = $1 AND aggregate_id = $2 AND aggregate_version < $3 AND is_create
+		AND created_at <= (SELECT created_at FROM ebb.events WHERE id = $4)
+	ORDER BY created_at DESC LIMIT 1
+) IS NOT NULL`
+
+// followsCanceledCreate returns the FollowsCanceledCreate of an event. It queries only for a create that would otherwise park.
+func (u *unitOfWork) followsCanceledCreate(ctx context.Context, a *saga.Aggregate, ev saga.Event) (follows bool, err error) {
+	if ev.Kind != saga.Create || !a.HasUnmatchedCancel() {
+		return false, nil
+	}
+	if err := u.tx.QueryRow(ctx, canceledCreateSQL, a.Type, a.Key, a.CancelLimit, [16]byte(ev.ID)).Scan(&follows); err != nil {
+		return false, fmt.Errorf("find canceled create: %w", err)
+	}
+	return follows, nil
 }
 
 // checkRetryOrder returns saga.ErrReplayOutOfOrder if it is too late for a call of a dead letter's event, which has its

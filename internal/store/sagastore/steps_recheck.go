@@ -18,7 +18,7 @@ import (
 // RecordRecheck deletes it together with the effect of the answer. A poll without an answer is repeated
 // until an operator dismisses the webhook, and retention keeps the saga meanwhile.
 //
-// The row is not part of its step, so that a failing poll cannot delay or park a sound order.
+// The row is not part of its step, so that a failing poll cannot park a sound order, or delay its calls.
 
 // Recheck is the part of a claim that only a recheck has.
 type Recheck struct {
@@ -54,10 +54,42 @@ RETURNING r.saga_id, r.vendor_id, r.claim, r.who`
 
 	ofRecheckClaim = ofStep + " AND claim = $4"
 
-	// isOverdueRecheck also matches a recheck that no process claims.
-	isOverdueRecheck = "reported_at < statement_timestamp() - interval '15 minutes'"
-	isFailingRecheck = "(failures >= 3 OR " + isOverdueRecheck + ")"
+	rechecksOfAggregatesSQL = `SELECT DISTINCT k.t, k.i, r.saga_id, r.destination, r.direction
+FROM unnest($1::text[], $2::text[]) AS k (t, i)
+JOIN ebb.sagas s ON (s.aggregate_type, s.aggregate_id) = (k.t, k.i) JOIN ebb.rechecks r ON r.saga_id = s.id
+ORDER BY r.saga_id, r.destination, r.direction`
 )
+
+// loadRechecks sets the Rechecks of the unit's aggregates.
+func (u *unitOfWork) loadRechecks(ctx context.Context) error {
+	for _, l := range u.aggs {
+		l.agg.Rechecks = nil
+	}
+	var k Key
+	var id saga.StepID
+	var dir string
+	types, ids := columnsOf(u.keys)
+	rows, _ := u.tx.Query(ctx, rechecksOfAggregatesSQL, types, ids) // ForEachRow returns the error
+	_, err := pgx.ForEachRow(rows, []any{&k.Type, &k.ID, (*[16]byte)(&id.Saga), &id.Dest, &dir}, func() (err error) {
+		id.Dir, err = saga.ParseDirection(dir)
+		a := u.aggs[k].agg
+		a.Rechecks = append(a.Rechecks, id)
+		return err
+	})
+	if err != nil {
+		return fmt.Errorf("load rechecks: %w", err)
+	}
+	return nil
+}
+
+// releaseUndos starts the undos of a that have waited for a recheck which this transaction has deleted.
+func (u *unitOfWork) releaseUndos(ctx context.Context, a *saga.Aggregate) error {
+	if err := u.loadRechecks(ctx); err != nil {
+		return err
+	}
+	a.Advance(u.env)
+	return nil
+}
 
 // queueRecheck makes a recheck due at once. A poll in progress is fenced, because it may have read the earlier state.
 func (u *unitOfWork) queueRecheck(ctx context.Context, k stepKey, c Callback) error {
@@ -130,11 +162,10 @@ func (s *Steps) loadRecheck(ctx context.Context, c Claimed) (Claimed, error) {
 // The error is saga.ErrFenced if a later poll has replaced this one.
 func (s *Steps) RecordRecheck(ctx context.Context, m AttemptResult) error {
 	needs := []loadScope{{key: m.Aggregate, saga: m.Saga, from: wholeHistory}}
-	return s.transact(ctx, "recheck", needs, func(u *unitOfWork) error {
+	return s.transactAndNotify(ctx, "recheck", needs, func(u *unitOfWork) error {
 		var failures int
-		var isOverdue bool
-		const sql = "SELECT failures, " + isOverdueRecheck + " FROM ebb.rechecks WHERE " + ofRecheckClaim + " FOR UPDATE"
-		err := u.tx.QueryRow(ctx, sql, m.recheckClaim()...).Scan(&failures, &isOverdue)
+		const sql = "SELECT failures FROM ebb.rechecks WHERE " + ofRecheckClaim + " FOR UPDATE"
+		err := u.tx.QueryRow(ctx, sql, m.recheckClaim()...).Scan(&failures)
 		if errors.Is(err, pgx.ErrNoRows) {
 			return saga.ErrFenced
 		}
@@ -144,7 +175,7 @@ func (s *Steps) RecordRecheck(ctx context.Context, m AttemptResult) error {
 		if m.Released {
 			return u.postponeRecheck(ctx, m, failures, "its poll was interrupted")
 		}
-		effect, err := u.applyRecheck(ctx, m, failures > 0 || isOverdue)
+		effect, err := u.applyRecheck(ctx, m)
 		switch {
 		case errors.Is(err, saga.ErrTooEarly):
 			return u.postponeRecheck(ctx, m, failures, effect)
@@ -154,13 +185,16 @@ func (s *Steps) RecordRecheck(ctx context.Context, m AttemptResult) error {
 		if err := deleteRecheck(ctx, u.tx, m.Claimed); err != nil {
 			return err
 		}
+		if err := u.releaseUndos(ctx, u.aggs[m.Aggregate].agg); err != nil {
+			return err
+		}
 		return m.webhook().audit(ctx, u.tx, m.Saga, "polled: "+effect)
 	})
 }
 
 // applyRecheck returns the effect of a result, for the audit log. The error is saga.ErrTooEarly if it takes another poll,
 // and the effect then says why.
-func (u *unitOfWork) applyRecheck(ctx context.Context, m AttemptResult, hasWaited bool) (effect string, err error) {
+func (u *unitOfWork) applyRecheck(ctx context.Context, m AttemptResult) (effect string, err error) {
 	l := u.aggs[m.Aggregate]
 	if l.err != nil {
 		return "", l.err
@@ -173,9 +207,8 @@ func (u *unitOfWork) applyRecheck(ctx context.Context, m AttemptResult, hasWaite
 	if err != nil {
 		return "", err
 	}
-	verdict, reason := l.agg.JudgeRecheck(l.agg.Find(m.Saga), t, request.NamedRequest, saga.Recheck{
-		Outcome: m.Result.Outcome, Reason: m.Result.Reason, Unmatched: m.Unmatched, Mentions: m.Mentions, Epoch: m.Epoch, HasWaited: hasWaited,
-	})
+	poll := saga.Recheck{Outcome: m.Result.Outcome, Reason: m.Result.Reason, Unmatched: m.Unmatched, Mentions: m.Mentions, Epoch: m.Epoch}
+	verdict, reason := l.agg.JudgeRecheck(l.agg.Find(m.Saga), t, request.NamedRequest, poll)
 	if verdict == saga.RecheckEnds {
 		return reason, nil
 	}
@@ -192,8 +225,32 @@ func (u *unitOfWork) applyRecheck(ctx context.Context, m AttemptResult, hasWaite
 		return "left to the step's own poll", nil
 	case err != nil:
 		return err.Error(), err
+	case delivered == saga.DeliveryDuplicate: // the API has withdrawn a contradiction, so another one would be news
+		u.saveCall(u.env.Now, d.record(t), false, false)
+	case delivered == saga.DeliveryConflict:
+		if err := u.shareFailure(ctx, l.agg, d, l.agg.CallsThatShareFailure(t, request.NamedRequest, poll)); err != nil {
+			return "", err
+		}
 	}
 	return strings.ToLower(m.Result.Outcome.String()) + ": " + delivered.String(), nil
+}
+
+// shareFailure opens a conflict with the failure d for each of the calls that does not know of it yet.
+func (u *unitOfWork) shareFailure(ctx context.Context, a *saga.Aggregate, d delivery, calls []saga.StepID) error {
+	for _, call := range calls {
+		request, err := loadNamedRequest(ctx, u.tx, stepKey{call.Saga, call.Dest, call.Dir}, d.VendorID)
+		if err != nil {
+			return err
+		}
+		if request.Latest == saga.OutcomeRejected {
+			continue
+		}
+		d.deliveryTarget = deliveryTarget{saga: call.Saga, dest: call.Dest}
+		d.step.Saga = call.Saga
+		d.step.Dest = call.Dest
+		u.saveConflict(a, &d, step(a, call.Saga, call.Dest, call.Dir), deliveryHistory{})
+	}
+	return nil
 }
 
 // maxRecheckBackoff limits the time between two polls of a recheck. The backoff is not that of the file, whose
@@ -225,48 +282,4 @@ func (c *Claimed) recheckClaim() []any {
 // webhook returns the delivery that has caused a recheck.
 func (c *Claimed) webhook() Callback {
 	return Callback{Dest: c.Dest, VendorID: c.Recheck.VendorID, Who: c.Recheck.who}
-}
-
-// FailingRechecks describes the rechecks of a destination that remain without an answer.
-type FailingRechecks struct {
-	Destination string
-	Count       int
-	// The other fields are those of the oldest.
-	Since                                        time.Time
-	AggregateType, AggregateID, VendorID, Reason string
-}
-
-// FindFailingRechecks returns the destinations with a recheck that has had no answer for several polls, or for long.
-func FindFailingRechecks(ctx context.Context, db pgsession.Database) ([]FailingRechecks, error) {
-	// CollectRows returns the error.
-	rows, _ := db.Query(ctx, `SELECT DISTINCT ON (destination) destination, count(*) OVER (PARTITION BY destination),
-	reported_at, aggregate_type, aggregate_id, vendor_id, coalesce(nullif(r.reason, ''), 'no process has polled it')
-FROM ebb.rechecks r JOIN ebb.sagas s ON s.id = saga_id WHERE `+isFailingRecheck+` ORDER BY destination, reported_at`)
-	found, err := pgx.CollectRows(rows, pgx.RowToStructByPos[FailingRechecks])
-	if err != nil {
-		return nil, fmt.Errorf("find failing rechecks: %w", err)
-	}
-	return found, nil
-}
-
-// ErrNoRecheck is returned by DismissWebhook if Ebb is not waiting for an answer about the ID.
-var ErrNoRecheck = errors.New("no webhook with this ID is waiting to be checked")
-
-// DismissWebhook ends the rechecks of a vendor ID at a destination, and keeps the recorded results. It returns ErrNoReason or
-// ErrNoRecheck.
-func (o *Operator) DismissWebhook(ctx context.Context, dest, vendorID string, by Action) error {
-	if by.Who == "" || by.Reason == "" {
-		return ErrNoReason
-	}
-	const sql = `WITH dismissed AS (DELETE FROM ebb.rechecks WHERE destination = $1 AND vendor_id = $2 RETURNING saga_id, direction)
-INSERT INTO ebb.operator_actions (who, action, target, reason)
-SELECT $3, 'dismiss webhook of ' || $1 || ' ' || direction, saga_id::text, $4 FROM dismissed`
-	done, err := o.pool.Exec(ctx, sql, sanitize(dest), sanitize(vendorID), sanitize(by.Who), sanitize(by.Reason))
-	if err != nil {
-		return fmt.Errorf("dismiss webhook: %w", err)
-	}
-	if done.RowsAffected() == 0 {
-		return ErrNoRecheck
-	}
-	return nil
 }

@@ -3,6 +3,7 @@ package sagastore
 import (
 	"context"
 	"crypto/rand"
+	"fmt"
 	"testing"
 	"time"
 
@@ -149,27 +150,106 @@ func TestRecheck_WebhookDuringPollCausesAnother(t *testing.T) {
 func TestRecheck_ChecksUndoButNotItsCall(t *testing.T) {
 	t.Parallel()
 	b := paidOrder(t)
-	b.webhook("pay-1")
-	overtaken := b.claimRecheck()
 	b.undoOrder("refund-1")
-	require.NoError(t, b.recordRecheck(overtaken, saga.OutcomeRejected))
-	require.Len(t, b.texts("SELECT reason FROM ebb.operator_actions WHERE reason LIKE '%polled: no longer needed'"), 1)
 	require.Zero(t, b.webhook("pay-1"))
-	require.Empty(t, b.view(1).Attention)
 
 	b.recheck("refund-1", saga.OutcomeRejected)
 	require.Contains(t, b.view(1).Attention, "pay undo")
 }
 
-func TestRecheck_UndoDoesNotHideEarlierReport(t *testing.T) {
+func TestRecheck_UndoWaitsForTheAnswer(t *testing.T) {
+	t.Parallel()
+	answers := func(outcome saga.Outcome) func(*testBundle, Claimed) error {
+		return func(b *testBundle, poll Claimed) error { return b.recordRecheck(poll, outcome) }
+	}
+	dismisses := func(b *testBundle, _ Claimed) error {
+		return b.Operator.DismissWebhook(b.t.Context(), "pay", "pay-1", byTester)
+	}
+	for name, c := range map[string]struct {
+		answer func(*testBundle, Claimed) error
+		want   string
+	}{
+		"succeeded": {answers(saga.OutcomeSucceeded), "READY"},
+		"failed":    {answers(saga.OutcomeRejected), "WAITING"},
+		"pending":   {answers(saga.OutcomePending), "WAITING"},
+		"no answer": {answers(saga.OutcomeUnknown), "WAITING"},
+		"dismissed": {dismisses, "READY"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			b := paidOrder(t)
+			b.webhook("pay-1")
+			poll := b.claimRecheck()
+			require.NoError(t, b.Operator.CompensateSaga(t.Context(), eventID(1), byTester))
+			b.startCompensation()
+			require.Equal(t, "WAITING", b.saga(1).state("pay", "undo"))
+
+			require.NoError(t, c.answer(b, poll))
+			require.Equal(t, c.want, b.saga(1).state("pay", "undo"))
+		})
+	}
+}
+
+func TestRecheck_StopsAnUndoThatIsAlreadyDue(t *testing.T) {
 	t.Parallel()
 	b := paidOrder(t)
-	b.recheck("pay-1", saga.OutcomeUnknown)
-	b.texts("UPDATE ebb.rechecks SET due_at = now() + '1h' RETURNING vendor_id")
-	b.undoOrder("refund-1")
-	b.skipRecheckTimers()
-	require.NoError(t, b.recordRecheck(b.claimRecheck(), saga.OutcomeRejected))
+	require.NoError(t, b.Operator.CompensateSaga(t.Context(), eventID(1), byTester))
+	b.startCompensation()
+	b.webhook("pay-1")
+
+	b.claimRecheck() // and nothing else
+	require.Equal(t, "WAITING", b.saga(1).state("pay", "undo"))
+}
+
+func TestRecheck_ReportsSecondFailureAfterRecovery(t *testing.T) {
+	t.Parallel()
+	b := paidOrder(t)
+	b.recheck("pay-1", saga.OutcomeRejected)
+	require.NoError(t, b.Operator.DismissConflict(t.Context(), eventID(1), "pay", saga.Do, byTester))
+	b.recheck("pay-1", saga.OutcomeSucceeded)
+	require.Empty(t, b.view(1).Attention)
+
+	b.recheck("pay-1", saga.OutcomeRejected)
 	require.Contains(t, b.view(1).Attention, reportedAsFailed)
+}
+
+func TestRecheck_ReportsFailureOfCaptureToo(t *testing.T) {
+	t.Parallel()
+	b := setup(t, pay(), dest("capture", "pay").on("OrderShipped"))
+	b.read("pay", event(1, "OrderCreated", "1", 1))
+	b.answer(succeeded, "pay-1")
+	b.read("capture", event(2, "OrderShipped", "1", 2))
+	b.do("capture", succeeded)
+
+	b.webhook("pay-1")
+	failed := AttemptResult{Claimed: b.claimRecheck(), Result: saga.Result{Outcome: saga.OutcomeRejected}}
+	failed.Mentions = []saga.Mention{{Saga: eventID(2), Dest: "capture", Dir: saga.Do, Succeeded: true, ReturnsRecord: true}}
+	require.NoError(t, b.Steps.RecordRecheck(t.Context(), failed))
+	require.Contains(t, b.view(2).Attention, reportedAsFailed)
+
+	require.NoError(t, b.Operator.AcceptConflict(t.Context(), eventID(1), "pay", saga.Do, nil, byTester))
+	require.NoError(t, b.Operator.AcceptConflict(t.Context(), eventID(2), "capture", saga.Do, nil, byTester))
+	require.NoError(t, b.Retry(t.Context(), eventID(1), "pay", saga.Do, byTester))
+	b.answer(succeeded, "pay-2")
+	require.Equal(t, "PARKED", b.saga(2).state("capture", "do"), "the new payment has yet to be captured")
+}
+
+func TestConflict_HoldsBackCallsOfALongHistory(t *testing.T) {
+	t.Parallel()
+	b := setup(t, pay().on("OrderCreated", "OrderChanged"), dest("ledger").on("OrderChanged"))
+	b.histories.whole = 0
+	b.read("pay", event(1, "OrderCreated", "1", 1))
+	b.answer(succeeded, "pay-1")
+	for n := 2; n <= 5; n++ { // the ledger reads none of them, so they stay RUNNING
+		b.read("pay", event(n, "OrderChanged", "1", int64(n)))
+		b.answer(succeeded, fmt.Sprint("pay-", n))
+	}
+	b.recheck("pay-5", saga.OutcomeRejected)
+
+	b.read("pay", event(6, "OrderChanged", "1", 6))
+	require.Empty(t, b.claim("pay"))
+	require.NoError(t, b.Operator.DismissConflict(t.Context(), eventID(5), "pay", saga.Do, byTester))
+	require.Len(t, b.claim("pay"), 1)
 }
 
 func TestRecheck_TellsRequestsApart(t *testing.T) {
@@ -229,7 +309,7 @@ func TestRecheck_UnclaimedIsReportedAndKeptUntilDismissed(t *testing.T) {
 	require.Zero(t, purge())
 	require.ErrorIs(t, b.Operator.DismissWebhook(t.Context(), "pay", "pay-2", byTester), ErrNoRecheck)
 	require.NoError(t, b.Operator.DismissWebhook(t.Context(), "pay", "pay-1", byTester))
-	require.Contains(t, b.texts("SELECT action FROM ebb.operator_actions"), "dismiss webhook of pay do")
+	require.Contains(t, b.texts("SELECT action FROM ebb.operator_actions"), "dismiss webhook of pay")
 	require.EqualValues(t, 1, purge())
 }
 
