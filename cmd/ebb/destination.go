@@ -74,7 +74,7 @@ type destinationDismissWebhookCmd struct {
 
 func (destinationDismissWebhookCmd) Help() string {
 	return `Check the call at the API first. If it has failed, add its state to the poll's rules instead, and Ebb opens a conflict.
-If the call's undo has waited for the check, it is sent.
+The undos and refunds that have waited for the check are sent.
 
 Example:
 

@@ -7,9 +7,10 @@ import "slices"
 // A recheck is no attempt of the step. It is kept until Ebb knows whether the record still holds,
 // and a contradiction goes to Deliver.
 //
-// Only the undo of the named call waits for a recheck. A shop that hears of a failed payment will
-// forward the webhook and cancel the order at once, and the refund must not overtake the poll. The
-// order's calls go on, because most webhooks only repeat what Ebb knows.
+// While a call has a recheck, the order's undos and owed calls wait, because they may pay money
+// back. A shop that hears of a failed payment will forward the webhook and cancel the order at once,
+// and the refund must not overtake the poll. Other calls go on, because most webhooks only repeat
+// what Ebb knows.
 
 // StepID identifies a step of an aggregate.
 type StepID struct {
@@ -18,9 +19,11 @@ type StepID struct {
 	Dir  Direction
 }
 
-// yieldRecheck yields the call that step u of s undoes, if that call has a recheck.
-func (a *Aggregate) yieldRecheck(s *Saga, u *Step, yield func(Wait) bool) bool {
-	if u.hasAttemptInDoubt() || !slices.Contains(a.Rechecks, StepID{s.ID, u.Dest, Do}) {
+// yieldRechecks yields s if its step t has to wait for a recheck.
+func (a *Aggregate) yieldRechecks(s *Saga, t *Step, yield func(Wait) bool) bool {
+	mayPayBack := t.Dir == Undo || t.isOwed()
+	hasUncheckedCall := slices.ContainsFunc(a.Rechecks, func(r StepID) bool { return r.Dir == Do })
+	if !mayPayBack || !hasUncheckedCall || t.hasAttemptInDoubt() {
 		return true
 	}
 	return yield(Wait{Kind: ForRecheck, Saga: s})

@@ -105,7 +105,7 @@ func TestJudgeRecheck(t *testing.T) {
 	require.Empty(t, a.CallsThatShareFailure(pay, NamedRequest{Stale: true}, failed(mentions)))
 }
 
-func TestRecheck_DelaysOnlyTheUndoOfItsCall(t *testing.T) {
+func TestRecheck_DelaysOnlyUndosAndOwedCalls(t *testing.T) {
 	t.Parallel()
 	o := newShopOrder(t)
 	placed := o.write(Create, 1, "points", "card")
@@ -114,9 +114,16 @@ func TestRecheck_DelaysOnlyTheUndoOfItsCall(t *testing.T) {
 	o.write(Change, 2, "seat")
 	o.run(wording.Completed, "do seat")
 
-	o.Cancel(o.env, CancelLimit(3), "canceled")
-	o.run(wording.InProgress, "undo seat")
+	o.write(Change, 3, "payback")
+	o.run(wording.InProgress)
+	o.Rechecks = []StepID{{placed.ID, "card", Undo}}
+	o.Advance(o.env)
+	o.run(wording.Completed, "do payback")
+
+	o.Rechecks = []StepID{{placed.ID, "card", Do}}
+	o.Cancel(o.env, CancelLimit(4), "canceled")
+	o.run(wording.InProgress)
 	o.Rechecks = nil
 	o.Advance(o.env)
-	o.run(wording.Undone, "undo card", "undo points")
+	o.run(wording.Undone, "undo seat", "undo card", "undo points")
 }

@@ -33,8 +33,7 @@ type Wait struct {
 // A do step waits for the steps that it runs after, for earlier events at its destination, and for
 // the compensation of any earlier event. A pivot, or a step that depends on an earlier event, waits
 // until all earlier events have finished. An undo step waits for the undos of later successes.
-// Both wait while a result of the order is disputed (conflict.go), and an undo waits for a recheck of
-// its call (recheck.go).
+// Both may also wait for a conflict (conflict.go) or a recheck (recheck.go).
 //
 // These are all the ordering rules (G7 and G8). Whatever schedules a step or explains a delay asks
 // Waits. It sees only the loaded sagas, so a step also waits if an omitted one may precede it; see
@@ -61,17 +60,22 @@ func (a *Aggregate) yieldWaits(s *Saga, t *Step, yield func(Wait) bool) bool {
 	case a.isUnwanted(s, t): // it will only be looked up, so the order of calls does not apply
 		return a.yieldEarlierDoubts(s, t, yield)
 	case t.Dir == Do:
-		return s.yieldDependencies(t, yield) && a.yieldConflicts(t, yield) && a.yieldHolds(s, t, yield) &&
+		return s.yieldDependencies(t, yield) && a.yieldLateReports(s, t, yield) && a.yieldHolds(s, t, yield) &&
 			a.yieldOwedCalls(s, t, yield) && a.yieldEarlierEvents(s, t, yield) && a.yieldLostPivot(s, t, yield)
 	case s.isForward(): // the undo of a Redo
-		return a.yieldConflicts(t, yield) && a.yieldRecheck(s, t, yield)
+		return a.yieldLateReports(s, t, yield)
 	}
 	return a.yieldBeforeUndo(a.undoUnits(), s, t, yield)
 }
 
 // yieldBeforeUndo yields what undo step t of a compensating saga awaits, given all undo units.
 func (a *Aggregate) yieldBeforeUndo(units []undoUnit, s *Saga, t *Step, yield func(Wait) bool) bool {
-	return yieldLaterUndos(units, s, t, yield) && a.yieldConflicts(t, yield) && a.yieldRecheck(s, t, yield)
+	return yieldLaterUndos(units, s, t, yield) && a.yieldLateReports(s, t, yield)
+}
+
+// yieldLateReports yields the conflicts and the rechecks that step t of s awaits.
+func (a *Aggregate) yieldLateReports(s *Saga, t *Step, yield func(Wait) bool) bool {
+	return a.yieldConflicts(t, yield) && a.yieldRechecks(s, t, yield)
 }
 
 // yieldDependencies yields the unfinished steps of s that do step t runs after.

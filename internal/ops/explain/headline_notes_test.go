@@ -150,3 +150,14 @@ func TestNotes_WarnOfAnUndoThatMayCoverARefund(t *testing.T) {
 	refunded.State = saga.Skipped
 	require.Empty(t, undosBesideNotes(aggregateOf(placed, returned)))
 }
+
+func TestPlacedAgainNote(t *testing.T) {
+	t.Parallel()
+	fee := with(doStep("fee", saga.Parked), func(t *saga.Step) { t.Code = saga.ReasonCreateCompensated })
+	first := &saga.Saga{Kind: saga.Create, EventType: "order.placed", State: saga.Compensating, Steps: []*saga.Step{fee}}
+	second := &saga.Saga{Kind: saga.Create, State: saga.Completed, Steps: []*saga.Step{doStep("fee", saga.Succeeded)}}
+
+	require.Empty(t, placedAgainNote(&saga.Aggregate{Sagas: []*saga.Saga{first}}, first, fee))
+	note := placedAgainNote(&saga.Aggregate{Sagas: []*saga.Saga{first, second}}, first, fee)
+	require.Equal(t, "This is about an earlier attempt. A later order.placed event has its own call to fee", note)
+}

@@ -473,7 +473,7 @@ func (b blocker) describe(name string) string {
 	case b.disputed != nil:
 		return name + " waits for a decision about the conflicting result of the " + b.disputed.EventType + " event"
 	case b.rechecked:
-		return name + " waits until Ebb has checked a webhook about its call"
+		return name + " waits until Ebb has checked a webhook about an earlier call"
 	case b.held:
 		return name + " waits for a decision about the undo that is on hold"
 	case b.other.Kind == saga.ForCreate:

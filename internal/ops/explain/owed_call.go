@@ -17,7 +17,7 @@ func undosBesideNotes(a *saga.Aggregate) []string {
 	var notes []string
 	for _, s := range a.Sagas {
 		for _, t := range s.Steps {
-			notes = append(notes, undosBesideNote(a, t))
+			notes = append(notes, undosBesideNote(a, t), placedAgainNote(a, s, t))
 		}
 	}
 	slices.Sort(notes)
@@ -31,6 +31,15 @@ func undosBesideNote(a *saga.Aggregate, t *saga.Step) string {
 	}
 	return "If the call to " + t.Dest + " pays money back, check whether undoing " + wording.List(undos) +
 		" covers it. If so, it is not owed, and making it would pay twice"
+}
+
+// placedAgainNote warns against collecting a fee twice, if an undone create still asks about it.
+func placedAgainNote(a *saga.Aggregate, s *saga.Saga, t *saga.Step) string {
+	hasOwnCall := func(later *saga.Saga) bool { return later.Kind == saga.Create && later.Step(t.Dest, saga.Do) != nil }
+	if !s.AsksAboutOwnCall(t) || !slices.ContainsFunc(a.Sagas[slices.Index(a.Sagas, s)+1:], hasOwnCall) {
+		return ""
+	}
+	return "This is about an earlier attempt. A later " + s.EventType + " event has its own call to " + t.Dest
 }
 
 // neededQuestion asks whether the order needs a parked call. For an owed call, it lists the order's undos.

@@ -29,7 +29,7 @@ func checkRechecks(ctx context.Context, p *probe) error {
 				f.Destination, f.Count, f.VendorID, f.AggregateType, f.AggregateID, f.Reason),
 			Fix: suggest.ShowSaga(f.AggregateType + "/" + f.AggregateID).WithChoice(suggest.Ask("What does the API show for this call?",
 				suggest.Answer{If: "another result"}.WithNote("correct the destination's poll, or start its process, and Ebb opens a conflict"),
-				suggest.DismissWebhook(f.Destination, f.VendorID).If("the recorded result, so the call may be undone as usual"))),
+				suggest.DismissWebhook(f.Destination, f.VendorID).If("the recorded result, so the order's undos and refunds may be sent"))),
 		})
 	}
 	return nil

@@ -40,7 +40,7 @@ FROM ebb.rechecks r JOIN ebb.sagas s ON s.id = saga_id WHERE `+isFailingRecheck+
 // ErrNoRecheck is returned by DismissWebhook if Ebb is not waiting for an answer about the ID.
 var ErrNoRecheck = errors.New("no webhook with this ID is waiting to be checked")
 
-// DismissWebhook ends the rechecks of a vendor ID at a destination, and keeps the recorded results. The undos that have waited
+// DismissWebhook ends the rechecks of a vendor ID at a destination, and keeps the recorded results. The steps that have waited
 // for them are sent. It returns ErrNoReason or ErrNoRecheck.
 func (o *Operator) DismissWebhook(ctx context.Context, dest, vendorID string, by Action) error {
 	if by.Who == "" || by.Reason == "" {
@@ -62,7 +62,7 @@ func (o *Operator) DismissWebhook(ctx context.Context, dest, vendorID string, by
 			if _, err := u.tx.Exec(ctx, "DELETE "+ofWebhook+" AND saga_id = $3", dest, vendorID, id); err != nil {
 				return err
 			}
-			return u.releaseUndos(ctx, a)
+			return u.releaseWaitingSteps(ctx, a)
 		})
 		if err != nil {
 			return err

@@ -18,7 +18,7 @@ import (
 // RecordRecheck deletes it together with the effect of the answer. A poll without an answer is repeated
 // until an operator dismisses the webhook, and retention keeps the saga meanwhile.
 //
-// The row is not part of its step, so that a failing poll cannot park a sound order, or delay its calls.
+// The row is not part of its step, so that a failing poll cannot park a sound order.
 
 // Recheck is the part of a claim that only a recheck has.
 type Recheck struct {
@@ -82,8 +82,8 @@ func (u *unitOfWork) loadRechecks(ctx context.Context) error {
 	return nil
 }
 
-// releaseUndos starts the undos of a that have waited for a recheck which this transaction has deleted.
-func (u *unitOfWork) releaseUndos(ctx context.Context, a *saga.Aggregate) error {
+// releaseWaitingSteps starts the steps of a that have waited for a recheck which this transaction has deleted.
+func (u *unitOfWork) releaseWaitingSteps(ctx context.Context, a *saga.Aggregate) error {
 	if err := u.loadRechecks(ctx); err != nil {
 		return err
 	}
@@ -185,7 +185,7 @@ func (s *Steps) RecordRecheck(ctx context.Context, m AttemptResult) error {
 		if err := deleteRecheck(ctx, u.tx, m.Claimed); err != nil {
 			return err
 		}
-		if err := u.releaseUndos(ctx, u.aggs[m.Aggregate].agg); err != nil {
+		if err := u.releaseWaitingSteps(ctx, u.aggs[m.Aggregate].agg); err != nil {
 			return err
 		}
 		return m.webhook().audit(ctx, u.tx, m.Saga, "polled: "+effect)
