@@ -113,7 +113,7 @@ func (a *Aggregate) setAttention(env Env) {
 	}
 	for _, s := range a.Sagas {
 		neededAction := s.Attention != ""
-		s.Attention = s.attentionReason(env)
+		s.Attention = a.attentionReason(env, s)
 		needsAction := s.Attention != ""
 		reportedNeed, wasReported := reported[s.ID]
 		isMisreported := wasReported && reportedNeed != needsAction
@@ -137,7 +137,7 @@ func (t *Step) describeParked() string {
 }
 
 // attentionReason returns the reasons the saga requires operator action, in plan order.
-func (s *Saga) attentionReason(env Env) string {
+func (a *Aggregate) attentionReason(env Env, s *Saga) string {
 	var reasons []string
 	switch {
 	case s.PendingDecision == "":
@@ -152,6 +152,8 @@ func (s *Saga) attentionReason(env Env) string {
 			reasons = append(reasons, t.describeParked())
 		case t.State == Expected && t.ExpectBy != 0 && t.ExpectBy <= env.Now && !env.backlogged(t.Dest):
 			reasons = append(reasons, t.Dest+" has not consumed this event")
+		case a.OverdueRecheck(s, t) != nil:
+			reasons = append(reasons, t.Dest+" "+t.Dir.String()+" waits for a webhook that Ebb cannot check")
 		}
 		if t.Conflict == ConflictOpen {
 			reasons = append(reasons, s.describeConflict(env, t))

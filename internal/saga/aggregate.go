@@ -43,9 +43,9 @@ type Aggregate struct {
 	// OmittedUndoSeq is zero unless the caller has omitted sagas of the undo queue. None of them has
 	// a higher [Saga.QueuedUndoSeq]. See undo_queue.go.
 	OmittedUndoSeq int64
-	// Rechecks lists the steps that a webhook has named, until a poll has told their state. The
-	// caller stores them, and calls Advance when one ends. See recheck.go.
-	Rechecks []StepID
+	// Rechecks are stored by the caller, which calls Advance after each of their polls. See
+	// recheck.go.
+	Rechecks []OpenRecheck
 	// CancelLimit is the limit of the latest cancel, or zero. Events with a lower version are
 	// canceled. CancelReason is its reason, which is never empty.
 	CancelLimit  int64

@@ -66,7 +66,7 @@ func (a *Aggregate) emitSaga(env Env, k EmissionKind, s *Saga) {
 	}
 	s.Revision++
 	published := s.snapshot()
-	published.Attention = s.attentionReason(env) // s.Attention is updated only at the end of the transition
+	published.Attention = a.attentionReason(env, s) // s.Attention is updated only at the end of the transition
 	a.emissions = append(a.emissions, Emission{Kind: k, Saga: published})
 }
 

@@ -216,7 +216,7 @@ func (w *world) checkCreate(e, d int) {
 	}
 	for x := range e {
 		if s := w.saga(x); s.Kind == saga.Create && s.State.Open() && w.compensations == 0 && (w.b.cancel < version(e) || !w.canceled) &&
-			!w.hasUndoLater(x) {
+			!w.hasUndoLater(x) && !onlyAsksAboutOwedCalls(s) {
 			w.violate("G8: %s was done while create e%d is %s", undoUnit{e, d}, x+1, s.State)
 		}
 	}

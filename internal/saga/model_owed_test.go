@@ -40,6 +40,11 @@ func isOwedQuestion(s *saga.Saga, t *saga.Step) bool {
 	return s.State == saga.Compensating && t.State == saga.Parked && t.Code == saga.ReasonCreateCompensated && !t.InDoubt()
 }
 
+// onlyAsksAboutOwedCalls reports whether s has been undone, and is open only because of such calls.
+func onlyAsksAboutOwedCalls(s *saga.Saga) bool {
+	return !isUndoing(s) && slices.ContainsFunc(s.Steps, func(t *saga.Step) bool { return isOwedQuestion(s, t) })
+}
+
 // checkDebtsOfCreate checks that a compensated create has not lost an owed call that it had attempted, unless an operator
 // has undone the create because of that call.
 func (w *world) checkDebtsOfCreate(s *saga.Saga) {

@@ -10,7 +10,7 @@ import "slices"
 // While a call has a recheck, the order's undos and owed calls wait, because they may pay money
 // back. A shop that hears of a failed payment will forward the webhook and cancel the order at once,
 // and the refund must not overtake the poll. Other calls go on, because most webhooks only repeat
-// what Ebb knows.
+// what Ebb knows. If the poll cannot tell for long, the sagas that wait need action.
 
 // StepID identifies a step of an aggregate.
 type StepID struct {
@@ -19,10 +19,30 @@ type StepID struct {
 	Dir  Direction
 }
 
+// OpenRecheck is a recheck whose polls have not told the state of its request yet.
+type OpenRecheck struct {
+	StepID
+	VendorID string
+	// Overdue is set once the webhook has waited so long that an operator should look at it.
+	Overdue bool
+}
+
+// OverdueRecheck returns an overdue recheck that step t of s waits for, or nil.
+func (a *Aggregate) OverdueRecheck(s *Saga, t *Step) *OpenRecheck {
+	if t.State != Waiting || a.yieldRechecks(s, t, stopAtFirst) {
+		return nil
+	}
+	i := slices.IndexFunc(a.Rechecks, func(r OpenRecheck) bool { return r.Dir == Do && r.Overdue })
+	if i < 0 {
+		return nil
+	}
+	return &a.Rechecks[i]
+}
+
 // yieldRechecks yields s if its step t has to wait for a recheck.
 func (a *Aggregate) yieldRechecks(s *Saga, t *Step, yield func(Wait) bool) bool {
 	mayPayBack := t.Dir == Undo || t.isOwed()
-	hasUncheckedCall := slices.ContainsFunc(a.Rechecks, func(r StepID) bool { return r.Dir == Do })
+	hasUncheckedCall := slices.ContainsFunc(a.Rechecks, func(r OpenRecheck) bool { return r.Dir == Do })
 	if !mayPayBack || !hasUncheckedCall || t.hasAttemptInDoubt() {
 		return true
 	}

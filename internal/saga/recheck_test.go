@@ -110,19 +110,22 @@ func TestRecheck_DelaysOnlyUndosAndOwedCalls(t *testing.T) {
 	o := newShopOrder(t)
 	placed := o.write(Create, 1, "points", "card")
 	o.run(wording.Completed, "do points", "do card")
-	o.Rechecks = []StepID{{placed.ID, "card", Do}}
+	o.Rechecks = []OpenRecheck{{StepID: StepID{placed.ID, "card", Do}}}
 	o.write(Change, 2, "seat")
 	o.run(wording.Completed, "do seat")
 
 	o.write(Change, 3, "payback")
 	o.run(wording.InProgress)
-	o.Rechecks = []StepID{{placed.ID, "card", Undo}}
+	o.Rechecks[0].Dir = Undo
 	o.Advance(o.env)
 	o.run(wording.Completed, "do payback")
 
-	o.Rechecks = []StepID{{placed.ID, "card", Do}}
+	o.Rechecks = []OpenRecheck{{StepID: StepID{placed.ID, "card", Do}}}
 	o.Cancel(o.env, CancelLimit(4), "canceled")
 	o.run(wording.InProgress)
+	o.Rechecks[0].Overdue = true
+	o.Advance(o.env)
+	o.run(wording.NeedsAction)
 	o.Rechecks = nil
 	o.Advance(o.env)
 	o.run(wording.Undone, "undo seat", "undo card", "undo points")

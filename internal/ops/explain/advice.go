@@ -31,6 +31,8 @@ func (x *explainer) stepAdvice(f stepFacts) suggest.Fix {
 		return x.conflictAdvice(f.StepView)
 	case IsParked(f.StepView):
 		return x.parkedAdvice(f.StepView)
+	case f.overdueRecheck != nil:
+		return x.evidence().WithChoice(RecheckChoice(f.overdueRecheck.Dest, f.overdueRecheck.VendorID))
 	case f.State == saga.Waiting:
 		return f.blocker.next()
 	case MissingValue(f.Step) != "" && !f.isStalled():

@@ -124,6 +124,9 @@ func (x *explainer) factsOf(t sagastore.StepView) stepFacts {
 	if t.State == saga.Waiting {
 		f.blocker = blockerOf(x.saga, t)
 	}
+	if t.State == saga.Waiting && x.saga.Attention != "" {
+		f.overdueRecheck = x.saga.Aggregate.OverdueRecheck(x.saga.Saga, t.Step)
+	}
 	return f
 }
 

@@ -48,8 +48,8 @@ func Notes(sagas ...sagastore.SagaView) []string {
 	}
 	notes = append(notes, scheduledCallNote(sagas, step))
 	notes = append(notes, leftPendingNotes(sagas)...)
-	for _, step := range v.Aggregate.Rechecks {
-		notes = append(notes, "Ebb has yet to check a webhook from "+step.Dest+", which may report another result")
+	for _, r := range v.Aggregate.Rechecks {
+		notes = append(notes, "Ebb has yet to check a webhook from "+r.Dest+" about "+r.VendorID)
 	}
 	notes = append(notes, missingCallNotes(sagas, v)...)
 	notes = append(notes, repeatsNote(sagas, v))

@@ -16,7 +16,8 @@ import (
 // stepFacts is everything that a step's headline depends on. Its Failure must be masked.
 type stepFacts struct {
 	sagastore.StepView
-	ownEventUndone bool // see saga.Saga.AsksAboutOwnCall
+	overdueRecheck *saga.OpenRecheck // what the step waits for, or nil
+	ownEventUndone bool              // see saga.Saga.AsksAboutOwnCall
 	labels         wording.Labels
 	now            time.Time
 	// stall is why calls to the destination are stalled, or nil.
@@ -58,6 +59,8 @@ func (f stepFacts) describe() (wording.Status, wording.Headline) {
 		return wording.NeedsAction, f.stopped()
 	case f.State.Terminal():
 		return f.finished()
+	case f.overdueRecheck != nil:
+		return wording.NeedsAction, overdueRecheckHeadline(f.overdueRecheck)
 	case f.State == saga.Waiting && f.Doubt == saga.HistoryInDoubt:
 		return "", wording.Headline{Title: titleUnknown, Detail: f.blocker.describe(f.Dest)}
 	case f.State == saga.Waiting:

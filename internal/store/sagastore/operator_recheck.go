@@ -12,13 +12,19 @@ import (
 	"github.com/ebbline/ebb/internal/saga"
 )
 
-// isFailingRecheck also matches a recheck that no process claims.
-const isFailingRecheck = "(failures >= 3 OR reported_at < statement_timestamp() - interval '15 minutes')"
+const (
+	isFailingRecheck = "(failures >= 3 OR " + isOverdueRecheck + ")"
+	// aggregateNeedsAction is about the aggregate of saga s.
+	aggregateNeedsAction = `EXISTS (
+	SELECT FROM ebb.sagas o WHERE (o.aggregate_type, o.aggregate_id) = (s.aggregate_type, s.aggregate_id) AND o.attention <> '')`
+)
 
 // FailingRechecks describes the rechecks of a destination that remain without an answer.
 type FailingRechecks struct {
 	Destination string
 	Count       int
+	// NeedsAction is set if the order of one needs action, as it does once its undos have waited for long.
+	NeedsAction bool
 	// The other fields are those of the oldest.
 	Since                                        time.Time
 	AggregateType, AggregateID, VendorID, Reason string
@@ -28,6 +34,7 @@ type FailingRechecks struct {
 func FindFailingRechecks(ctx context.Context, db pgsession.Database) ([]FailingRechecks, error) {
 	// CollectRows returns the error.
 	rows, _ := db.Query(ctx, `SELECT DISTINCT ON (destination) destination, count(*) OVER (PARTITION BY destination),
+	bool_or(`+aggregateNeedsAction+`) OVER (PARTITION BY destination),
 	reported_at, aggregate_type, aggregate_id, vendor_id, coalesce(nullif(r.reason, ''), 'no process has polled it')
 FROM ebb.rechecks r JOIN ebb.sagas s ON s.id = saga_id WHERE `+isFailingRecheck+` ORDER BY destination, reported_at`)
 	found, err := pgx.CollectRows(rows, pgx.RowToStructByPos[FailingRechecks])

@@ -54,10 +54,13 @@ RETURNING r.saga_id, r.vendor_id, r.claim, r.who`
 
 	ofRecheckClaim = ofStep + " AND claim = $4"
 
-	rechecksOfAggregatesSQL = `SELECT DISTINCT k.t, k.i, r.saga_id, r.destination, r.direction
+	// isOverdueRecheck also matches a recheck that no process claims.
+	isOverdueRecheck = "reported_at < statement_timestamp() - interval '15 minutes'"
+
+	rechecksOfAggregatesSQL = `SELECT k.t, k.i, r.saga_id, r.destination, r.direction, r.vendor_id, ` + isOverdueRecheck + `
 FROM unnest($1::text[], $2::text[]) AS k (t, i)
 JOIN ebb.sagas s ON (s.aggregate_type, s.aggregate_id) = (k.t, k.i) JOIN ebb.rechecks r ON r.saga_id = s.id
-ORDER BY r.saga_id, r.destination, r.direction`
+ORDER BY r.reported_at`
 )
 
 // loadRechecks sets the Rechecks of the unit's aggregates.
@@ -66,14 +69,14 @@ func (u *unitOfWork) loadRechecks(ctx context.Context) error {
 		l.agg.Rechecks = nil
 	}
 	var k Key
-	var id saga.StepID
+	var r saga.OpenRecheck
 	var dir string
 	types, ids := columnsOf(u.keys)
 	rows, _ := u.tx.Query(ctx, rechecksOfAggregatesSQL, types, ids) // ForEachRow returns the error
-	_, err := pgx.ForEachRow(rows, []any{&k.Type, &k.ID, (*[16]byte)(&id.Saga), &id.Dest, &dir}, func() (err error) {
-		id.Dir, err = saga.ParseDirection(dir)
+	_, err := pgx.ForEachRow(rows, []any{&k.Type, &k.ID, (*[16]byte)(&r.Saga), &r.Dest, &dir, &r.VendorID, &r.Overdue}, func() (err error) {
+		r.Dir, err = saga.ParseDirection(dir)
 		a := u.aggs[k].agg
-		a.Rechecks = append(a.Rechecks, id)
+		a.Rechecks = append(a.Rechecks, r)
 		return err
 	})
 	if err != nil {
@@ -178,6 +181,7 @@ func (s *Steps) RecordRecheck(ctx context.Context, m AttemptResult) error {
 		effect, err := u.applyRecheck(ctx, m)
 		switch {
 		case errors.Is(err, saga.ErrTooEarly):
+			u.aggs[m.Aggregate].agg.Advance(u.env) // the recheck may be overdue by now
 			return u.postponeRecheck(ctx, m, failures, effect)
 		case err != nil:
 			return err

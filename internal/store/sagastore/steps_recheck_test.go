@@ -190,6 +190,26 @@ func TestRecheck_UndoWaitsForTheAnswer(t *testing.T) {
 	}
 }
 
+func TestRecheck_NeedsActionOnceAnUndoHasWaitedForLong(t *testing.T) {
+	t.Parallel()
+	b := paidOrder(t)
+	b.webhook("pay-1")
+	b.texts("UPDATE ebb.rechecks SET reported_at = now() - interval '1h' RETURNING vendor_id")
+	require.NoError(t, b.recordRecheck(b.claimRecheck(), saga.OutcomeUnknown))
+	require.Empty(t, b.view(1).Attention, "nothing waits for it")
+
+	require.NoError(t, b.Operator.CompensateSaga(t.Context(), eventID(1), byTester))
+	b.startCompensation()
+	require.Contains(t, b.view(1).Attention, "cannot check")
+	failing, err := FindFailingRechecks(t.Context(), b.pool)
+	require.NoError(t, err)
+	require.True(t, failing[0].NeedsAction)
+
+	b.skipRecheckTimers()
+	require.NoError(t, b.recordRecheck(b.claimRecheck(), saga.OutcomeSucceeded))
+	require.Empty(t, b.view(1).Attention)
+}
+
 func TestRecheck_StopsAnUndoThatIsAlreadyDue(t *testing.T) {
 	t.Parallel()
 	b := paidOrder(t)
