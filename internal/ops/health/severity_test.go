@@ -27,7 +27,7 @@ var mayWarn = map[string]string{
 	"dropped_calls.go checkDroppedCalls": "as for checkRepeats, the files are those of an earlier release",
 	"slot.go slotFindings":               "a slot that is behind still delivers every row",
 	"horizon.go finding":                 "a slow vacuum only delays",
-	"rechecks.go checkRechecks":          "every call has its result, and a poll that contradicts one opens a conflict",
+	"rechecks.go checkRechecks":          "it is an error once an order needs action because its undos have waited for long",
 
 	"../inspect/broken_undos.go brokenUndoFinding": "every call was made, and an undo that is needed parks with a finding of its own",
 }
