@@ -67,9 +67,10 @@ func (c *destinationPauseCmd) Run(e *env) error {
 }
 
 type destinationDismissWebhookCmd struct {
-	destinationArg
+	Name   string `arg:"" help:"Destination name."`
 	ID     string `arg:"" help:"The vendor's ID, as ebb status prints it."`
 	Reason string `help:"Reason to record in the audit log." required:"" placeholder:"TEXT"`
+	connFlags
 }
 
 func (destinationDismissWebhookCmd) Help() string {
@@ -82,7 +83,13 @@ Example:
 }
 
 func (c *destinationDismissWebhookCmd) Run(e *env) error {
-	return c.change(e, "dismiss-webhook", "is no longer polled for this webhook", func(operator *sagastore.Operator) error {
+	s, err := e.openOperatorSession(c.connFlags)
+	if err != nil {
+		return err
+	}
+	defer s.Close()
+	change := destinationChange{c.Name, "dismiss-webhook"}
+	return change.apply(e, s.Store, "is no longer polled for this webhook", func(operator *sagastore.Operator) error {
 		return operator.DismissWebhook(e.ctx, c.Name, c.ID, e.auditInfo(c.Reason))
 	})
 }
@@ -104,7 +111,7 @@ func (c *destinationResumeCmd) Run(e *env) error {
 	})
 }
 
-// destinationChange is the output of pause and resume.
+// destinationChange is the output of pause, resume and dismiss-webhook.
 type destinationChange struct {
 	Destination string `json:"destination"`
 	Action      string `json:"action"`
@@ -116,13 +123,18 @@ func (c *destinationArg) change(e *env, action, message string, do func(*sagasto
 		return err
 	}
 	defer r.Close()
-	if err := inspect.CheckDestination(e.ctx, r.Store, c.Name); err != nil {
+	return destinationChange{c.Name, action}.apply(e, r.Store, message, do)
+}
+
+// apply calls do if the destination exists, and prints the change.
+func (c destinationChange) apply(e *env, store *sagastore.Store, message string, do func(*sagastore.Operator) error) error {
+	if err := inspect.CheckDestination(e.ctx, store, c.Destination); err != nil {
 		return err
 	}
-	if err := do(r.Store.Operator); err != nil {
-		return fmt.Errorf("%s %s: %w", action, c.Name, err)
+	if err := do(store.Operator); err != nil {
+		return fmt.Errorf("%s %s: %w", c.Action, c.Destination, err)
 	}
-	return printOne(e, destinationChange{c.Name, action}, func(w io.Writer, m destinationChange) {
+	return printOne(e, c, func(w io.Writer, m destinationChange) {
 		fmt.Fprintf(w, "%s %s\n", m.Destination, message)
 	})
 }

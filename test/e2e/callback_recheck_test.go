@@ -38,3 +38,25 @@ func TestCallback_IDReportsFailedRefundDespiteOutageAndCrash(t *testing.T) {
 	v.confirm("saga", "accept-conflict", v.sagaID(id), "payments", "undo")
 	v.awaitStep(id, "payments undo", "RESOLVING")
 }
+
+func TestCallback_RefundWaitsUntilUncheckedWebhookIsDismissed(t *testing.T) {
+	t.Parallel()
+	v := startPolledVendor(t, "24h")
+	webhook := idOnly("pay-1")
+	v.set("pay-1", "paid")
+	v.set("refund-1", "paid")
+	id := v.create()
+	v.awaitStep(id, "payments do", "RESOLVING")
+	v.deliver(webhook, "polling")
+	v.await(id, "CONFIRMED")
+
+	v.set("pay-1", "under-review")
+	v.deliver(webhook, "polling")
+	v.text("WITH u AS (UPDATE ebb.rechecks SET reported_at = now() - interval '1 hour') SELECT ''")
+	v.cancel(id)
+	v.awaitAttention(id, "cannot check")
+	v.awaitStep(id, "payments undo", "WAITING")
+
+	v.exits(0, "destination", "dismiss-webhook", "payments", "pay-1", "--reason", "the payment has arrived")
+	v.awaitStep(id, "payments undo", "RESOLVING")
+}

@@ -8,9 +8,9 @@ import (
 
 // RecheckChoice is the question about a webhook whose polls do not tell the state of a finished call.
 func RecheckChoice(destination, vendorID string) suggest.Choice {
-	changed := suggest.Answer{If: "another result"}.WithNote("correct the destination's poll, or start its process, and Ebb opens a conflict")
-	unchanged := suggest.DismissWebhook(destination, vendorID).If("the recorded result, so the order's undos and refunds may be sent")
-	return suggest.Ask("What does the API show for this call?", changed, unchanged)
+	changed := suggest.Answer{If: "it does not"}.WithNote("correct the destination's poll, or start its process, and Ebb opens a conflict")
+	unchanged := suggest.DismissWebhook(destination, vendorID).If("it does, and Ebb may send the order's undos and refunds")
+	return suggest.Ask("Does the API still show the recorded result?", changed, unchanged)
 }
 
 // overdueRecheckHeadline is that of a step that waits for r.
