@@ -137,7 +137,7 @@ func (s *Saga) revive(env Env) {
 // has been undone.
 func (a *Aggregate) undoRevivedSagas(env Env) (changed bool) {
 	for _, s := range a.Sagas {
-		if !s.isForward() || !s.hasLostCallToUndo() || !s.callsAreDone() || s.LacksCall() {
+		if !s.isForward() || !s.hasLostCallToUndo() || !s.callsAreDone() {
 			continue
 		}
 		if create := a.latestUndoneCreateBefore(s); create != nil {

@@ -433,7 +433,6 @@ func (w *world) checkEnd(s *saga.Saga, e int) {
 			w.violate("G9: e%d is COMPLETED before %s has consumed it", e+1, destName(d))
 		case s.State == saga.Completed && w.b.reversals && !t.State.Terminal() && t.Seq == 0:
 			w.violate("G9: e%d is COMPLETED although its success at %s was withdrawn", e+1, destName(d))
-		case s.State == saga.Completed && w.undid[e][d] > 0 && w.mayOweDespiteUndo(s) && s.LacksCall(): // it was undone, and then revived
 		case s.State == saga.Completed && t.State.Terminal() && !w.isRedone(s,
 			d) && !standing && !skipped && !t.Rules.IgnoreRejections:
 			w.violate("G9: e%d is COMPLETED without its effect at %s", e+1, destName(d))

@@ -35,6 +35,12 @@ func (w *world) checkDroppedDebts(s *saga.Saga) {
 	}
 }
 
+// isUndoneAgain reports whether s was reopened for an owed call, and returns to being undone because another of its calls
+// already is. No rejection is the cause of that.
+func isUndoneAgain(s *saga.Saga) bool {
+	return s.OutlivesCreate && s.Cause == "" && slices.ContainsFunc(s.Steps, s.Undone)
+}
+
 // isOwedQuestion reports whether t is a call that an undone create has never made, and that only waits for an answer.
 func isOwedQuestion(s *saga.Saga, t *saga.Step) bool {
 	return s.State == saga.Compensating && t.State == saga.Parked && t.Code == saga.ReasonCreateCompensated && !t.InDoubt()

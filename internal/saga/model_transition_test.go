@@ -203,7 +203,8 @@ func (w *world) record(m action, finished call) error {
 		w.violate("G5: a success from %q did not finish the step: %s", m, t.State)
 	case !isSuccess && (err == nil) != current:
 		w.violate("G5: result %s of %q was not from the lease holder: %v", r.Outcome, m, err)
-	case before.SentByOperator && was == saga.Running && w.saga(int(m.e)).State.BeingCompensated() && !w.canceled:
+	case before.SentByOperator && was == saga.Running && w.saga(int(m.e)).State.BeingCompensated() && !w.canceled &&
+		!isUndoneAgain(w.saga(int(m.e))):
 		w.violate("%q compensated a saga whose step an operator has retried", m)
 	case err != nil && before != *t:
 		w.violate("G5: the fenced result of %q changed the step", m)
