@@ -102,7 +102,8 @@ func (c *checkout) ordersWith(ctx context.Context, query string) ([]int, error) 
 const (
 	recheckedSQL = "SELECT saga_id FROM ebb.rechecks"
 	// reportedAsFailedSQL selects the conflicts that say that a success has failed.
-	reportedAsFailedSQL = "SELECT saga_id FROM ebb.steps WHERE conflict = 'open' AND state = 'SUCCEEDED' AND NOT completed_manually"
+	reportedAsFailedSQL = `SELECT saga_id FROM ebb.steps t JOIN ebb.calls c USING (saga_id, destination, direction)
+WHERE conflict = 'open' AND state = 'SUCCEEDED' AND NOT completed_manually AND c.delivered AND c.outcome = 'REJECTED'`
 )
 
 // checkConflicts reports the sound orders that a webhook has parked. Ebb cannot recognize a void that was made by hand.
@@ -133,9 +134,10 @@ func (c *checkout) finishRechecks(ctx context.Context) error {
 }
 
 // mustAccept reports whether the right answer to a call's conflict is to accept its failure. An authorization that the order
-// no longer needs is better left as it is.
+// no longer needs is better left as it is. An edit that has not ended may yet fail to replace it.
 func (s *sale) mustAccept(call story.Call) bool {
-	return slices.Contains(s.reversed, call) && (call.At != story.FirstProvider || s.StillNeeds(call.Event, call.At))
+	mayBeNeeded := call.At != story.FirstProvider || s.StillNeeds(call.Event, call.At) || s.HasOpenEdit()
+	return slices.Contains(s.reversed, call) && mayBeNeeded
 }
 
 // webhookMoves returns a webhook about one of an order's calls, which may report a failure, and whose poll may fail.

@@ -51,6 +51,11 @@ func (o *Order) StillNeeds(event int, destination string) bool {
 	})
 }
 
+// HasOpenEdit reports whether an edit of the order has neither completed nor been undone.
+func (o *Order) HasOpenEdit() bool {
+	return slices.ContainsFunc(o.events(edited), func(e *Event) bool { return !e.outcome.isCompleted() && !e.outcome.isUndone() })
+}
+
 // RecordRedo notes that an operator has asked to replace the ID which the shop has from a destination.
 func (o *Order) RecordRedo(destination string) {
 	t := o.terms()

@@ -223,6 +223,15 @@ func (o *Order) covers(cancel, create *Event) bool {
 	return create.Version <= covered && create.Written < cancel.Written
 }
 
+// hasQuestionableOwedCall reports whether a cancel asks about an owed call of a later event, even if nothing fails. Either
+// the call is still delayed, or it runs after a call that it does not read, like store credit. See docs/limits.md.
+func (o *Order) hasQuestionableOwedCall(e *Event) bool {
+	return slices.ContainsFunc(o.Project.Receivers(e.Type), func(d story.Destination) bool {
+		isOwed := d.OnRejected == "park" && !d.HasUndo()
+		return isOwed && (d.Delay != "" || d.After != "" && d.After != d.From)
+	})
+}
+
 // isCareful reports whether the service has written one create, and then only events that the files provide for.
 func (o *Order) isCareful() bool {
 	hasPivot := slices.ContainsFunc(o.Project.Destinations, func(d story.Destination) bool { return d.Pivot != "" })
@@ -239,6 +248,8 @@ func (o *Order) isCareful() bool {
 			return false
 		// The cancel may have been in time, so Ebb asks an operator whatever the policy.
 		case o.isCancel(e) && hasPivot && o.hasDelayedCallAfter(e):
+			return false
+		case o.isCancel(e) && slices.ContainsFunc(events[1:], o.hasQuestionableOwedCall):
 			return false
 		}
 		for _, d := range o.Project.Receivers(e.Type) {
